@@ -93,7 +93,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/queues': `share-partitions byte-quota dead-letters/broker-dead-letters delay/delayed-delivery
     delivery/permits group-partition/acknowledgement-batches group-partition/group-partition
     group-partition/share-fetch jobs/add-jobs jobs/job-ledger jobs/job-ledgers jobs/job-queries jobs/retry-job
-    jobs/schedule-times jobs/schedules share/idle-counts share/lost-states upkeep/*`,
+    jobs/schedule-times jobs/schedules share/idle-counts share/lost-states maintenance/*`,
   'server/registry': `* checker/schema-checker restore/schemas-part store/cluster-store store/schema-coordinator
     store/earlier-schemas store/schema-store store/stored-schemas
     validation/registry-endpoint validation/schema-codecs validation/topic-schemas`,

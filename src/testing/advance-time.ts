@@ -74,9 +74,9 @@ export async function advanceTime(cluster: RunningCluster, ms: number): Promise<
     await Promise.all(brokers.map((broker) => compact(broker, markedMs)));
     for (const replica of replicas) {
       if (isCompacted(replica)) rollIfOld(replica, ages, nowMs);
-      replica.log.upkeep.applyRetention(clock.unmoved.wallMs());
+      replica.log.maintenance.applyRetention(clock.unmoved.wallMs());
       if (replica.log.config.tier !== undefined) continue;
-      replica.log.upkeep.applyRetention(Infinity, expiredTo(replica, ages, nowMs));
+      replica.log.maintenance.applyRetention(Infinity, expiredTo(replica, ages, nowMs));
     }
     await Promise.all(brokers.map((broker) => compact(broker, () => nowMs)));
     await Promise.all(brokers.map(expireGroups));
@@ -127,23 +127,23 @@ function loadingQueue(broker: BrokerServices): string | undefined {
 /** Brokers roll an old segment on the next append, based on timestamps, but producers' clocks have not advanced. */
 function rollIfOld(replica: Partition, ages: RecordAges, nowMs: Timestamp): void {
   const { log } = replica;
-  const active = log.upkeep.segmentSummaries().at(-1)!;
+  const active = log.maintenance.segmentSummaries().at(-1)!;
   if (active.sizeBytes === 0) return;
   const { compactPolicy, segmentMs, minCompactionLagMs, maxCompactionLagMs } = log.config;
-  const firstAgeMs = nowMs - ages.timeOf(replica, active.baseOffset, log.upkeep.firstActiveTimestamp());
+  const firstAgeMs = nowMs - ages.timeOf(replica, active.baseOffset, log.maintenance.firstActiveTimestamp());
   const lastAgeMs = nowMs - ages.timeOf(replica, log.endOffset - 1, active.maxTimestamp);
   // The cleaner also checks the minimum compaction lag by timestamp, so it must not see newer records.
   const isOld = compactPolicy
     ? firstAgeMs >= Math.min(segmentMs, maxCompactionLagMs) && lastAgeMs >= minCompactionLagMs
     : firstAgeMs >= segmentMs;
-  if (isOld || expiredTo(replica, ages, nowMs) >= log.endOffset) log.upkeep.roll();
+  if (isOld || expiredTo(replica, ages, nowMs) >= log.endOffset) log.maintenance.roll();
 }
 
 /** The end of the segments that are older than `retention.ms`. */
 function expiredTo(replica: Partition, ages: RecordAges, nowMs: Timestamp): number {
-  const { config, upkeep, endOffset } = replica.log;
+  const { config, maintenance, endOffset } = replica.log;
   if (!config.deletePolicy || config.retentionMs < 0) return 0;
-  const kept = upkeep
+  const kept = maintenance
     .segmentSummaries()
     .find((each) => nowMs - ages.timeOf(replica, each.nextOffset - 1, each.maxTimestamp) < config.retentionMs);
   return kept?.baseOffset ?? endOffset;
@@ -187,6 +187,6 @@ async function forgetOldJobs(ledger: JobLedger, ages: RecordAges, nowMs: Timesta
   const { source } = ledger;
   await ledger.index();
   ledger.maintain();
-  if (!ledger.isClosed && expiredTo(source, ages, nowMs) > source.log.upkeep.retainedFrom)
+  if (!ledger.isClosed && expiredTo(source, ages, nowMs) > source.log.maintenance.retainedFrom)
     await ledger.snapshots.write();
 }

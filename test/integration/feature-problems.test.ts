@@ -50,7 +50,7 @@ test('doctor reports lost share group state with a command that fixes it, and al
     }
     assert.deepEqual(await node.services.problems.inspect(), []);
     // Earlier releases did this for DeleteRecords.
-    for (const { log } of node.statePartitions()) log.upkeep.advanceStartOffset(log.highWatermark);
+    for (const { log } of node.statePartitions()) log.maintenance.advanceStartOffset(log.highWatermark);
   }
   {
     await using node = await start(directory);

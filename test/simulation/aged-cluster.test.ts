@@ -129,7 +129,7 @@ for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
     for (const host of world.hosts) {
       for (const { topic, partition, log } of internalLogs(host))
         assert.ok(log.size < MIN_DIRTY_BYTES, `${host.name} has ${log.size} bytes in ${topic}-${partition}`);
-      assert.equal(host.replica(HOURLY_TOPIC, 0)!.log.upkeep.segmentSummaries().length, AGE.hourlySegments + 1);
+      assert.equal(host.replica(HOURLY_TOPIC, 0)!.log.maintenance.segmentSummaries().length, AGE.hourlySegments + 1);
       assert.equal([...host.replica(PRODUCERS_TOPIC, 0)!.log.producers.active()].length, AGE.producerIds);
     }
     assert.equal((await run(admin.listGroups())).length, AGE.groups + AGE.abandonedGroups);

@@ -95,7 +95,7 @@ test("an idle partition is removed from an out-of-sync follower's replication st
 
 test("the leader learns when retention advances an idle follower's log start offset", async (context) => {
   const { world, replica } = await start(context);
-  replica(6).log.upkeep.advanceStartOffset(1);
+  replica(6).log.maintenance.advanceStartOffset(1);
   await world.runFor(1000);
   assert.equal(replica(4).leadership!.follower(6)!.startOffset, 1);
 });

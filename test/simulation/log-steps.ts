@@ -36,7 +36,7 @@ const ACTIONS = {
   followCompacted: (context) => follow(context, { maxGap: 3 }),
   transact,
   changePolicy,
-  roll: ({ world, partition }) => world.logOf(partition).upkeep.roll(),
+  roll: ({ world, partition }) => world.logOf(partition).maintenance.roll(),
   flush,
   beginFlush: ({ world, partition }) => {
     const completeFlush = partition.model.beginFlush();
@@ -346,7 +346,7 @@ function retain({ world, partition }: StepContext): void {
   const { model } = partition;
   const before = model.start;
   if (log.offline) return;
-  log.upkeep.applyRetention(world.clock.wallMs());
+  log.maintenance.applyRetention(world.clock.wallMs());
   if (!world.disk.isUp) {
     model.startMayMoveTo(model.end);
     return;
@@ -364,12 +364,12 @@ async function deleteRecords({ world, partition, random }: StepContext): Promise
   const log = world.logOf(partition);
   const { model } = partition;
   const target = model.start + random.below(model.end - model.start + 1);
-  const errorCode = log.upkeep.advanceStartOffset(target);
+  const errorCode = log.maintenance.advanceStartOffset(target);
   if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR) return;
   assert.equal(errorCode, ErrorCode.NONE);
   model.startMovedTo(target);
   if (random.below(2) === 0) return;
-  const durable = await world.run(log.upkeep.persistStartOffset());
+  const durable = await world.run(log.maintenance.persistStartOffset());
   if (durable) model.durableStart = Math.max(model.durableStart, target);
   else
     assert.ok(

@@ -210,12 +210,12 @@ function findLocalSegment({ run, workload }: TierWorld): string | undefined {
   const leaders = workload.leaders();
   for (const { name, services } of run.world.brokers) {
     for (const { topic, partition, log } of services?.replicas.partitions() ?? []) {
-      const segments = log.config.tier === undefined ? [] : log.upkeep.segmentSummaries();
+      const segments = log.config.tier === undefined ? [] : log.maintenance.segmentSummaries();
       // A follower's segment can end in the leader's active one.
       const leader = leaders.find((each) => each.topic === topic && each.partition === partition);
       if (
         segments.length > 1 &&
-        segments[0]!.nextOffset <= (leader?.log.upkeep.segmentSummaries().at(-1)?.baseOffset ?? 0)
+        segments[0]!.nextOffset <= (leader?.log.maintenance.segmentSummaries().at(-1)?.baseOffset ?? 0)
       )
         return `${name} keeps the segment of ${topic}-${partition} at ${segments[0]!.baseOffset}`;
     }

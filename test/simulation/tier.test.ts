@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
-import { LogUpkeep } from '../../src/server/storage/log/log-upkeep.ts';
+import { LogMaintenance } from '../../src/server/storage/log/log-maintenance.ts';
 import { drawLayout, formatLayout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { sumOfCounts, type TierCounts } from './tier-counts.ts';
@@ -42,11 +42,15 @@ test('a seed with tiered topics is deterministic', async () => {
 });
 
 test('the simulation detects an injected bug: a local segment may be deleted as soon as its upload begins', async (context) => {
-  const { closedSegment } = LogUpkeep.prototype;
-  context.mock.method(LogUpkeep.prototype, 'closedSegment', async function (this: LogUpkeep, baseOffset: number) {
-    const segment = await closedSegment.call(this, baseOffset);
-    if (segment !== undefined) this.markTiered(segment.nextOffset);
-    return segment;
-  });
+  const { closedSegment } = LogMaintenance.prototype;
+  context.mock.method(
+    LogMaintenance.prototype,
+    'closedSegment',
+    async function (this: LogMaintenance, baseOffset: number) {
+      const segment = await closedSegment.call(this, baseOffset);
+      if (segment !== undefined) this.markTiered(segment.nextOffset);
+      return segment;
+    },
+  );
   await assert.rejects(simulateTier(1, COMBINED), /has no local record at .* the tier has no finished copy/);
 });

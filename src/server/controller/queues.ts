@@ -110,7 +110,7 @@ function isWorker({ topic, groupId }: Request, access: Access): boolean {
   return access.has(Operation.read, ResourceType.group, groupId);
 }
 
-/** See queues/upkeep/delayed-copies.ts. */
+/** See queues/maintenance/delayed-copies.ts. */
 export function isLeaderAskingForCopies({ groupId, creates, adopts, topicConfigs }: Request, access: Access): boolean {
   if (groupId !== null || creates || adopts || topicConfigs.length !== 1) return false;
   return (

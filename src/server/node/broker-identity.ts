@@ -69,7 +69,7 @@ export class BrokerIdentitySource {
     let hasRecords = false;
     for (const log of this.#node.logs.all()) {
       if (log.topic !== REMOTE_LOG_METADATA_TOPIC && !isInternalTopic(log.topic)) continue;
-      for (const { baseOffset, maxTimestamp, sizeBytes } of log.upkeep.segmentSummaries()) {
+      for (const { baseOffset, maxTimestamp, sizeBytes } of log.maintenance.segmentSummaries()) {
         // An empty segment reports its file's time as its timestamp.
         if (sizeBytes === 0) continue;
         if (createdAtMs(`${log.directory}/${offsetFileName(baseOffset, '.log')}`) <= maxTimestamp) return 'original';

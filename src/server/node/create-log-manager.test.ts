@@ -24,7 +24,7 @@ test('a log whose topic is missing from the metadata keeps its old records and i
     ] as const) {
       const config = configAtLoad('t', loadBrokerConfig({ overrides }), emptyImage('c'));
       const log = await openLog({ directory, topic: 't', partition: 0, config, startOffset: 3 }, testDependencies());
-      assert.deepEqual([log.upkeep.applyRetention(2 * FIRST_TIMESTAMP), log.startOffset], [0, start]);
+      assert.deepEqual([log.maintenance.applyRetention(2 * FIRST_TIMESTAMP), log.startOffset], [0, start]);
       await log.close();
     }
   }));

@@ -22,12 +22,12 @@ import { BrokerDeadLetters } from '../queues/dead-letters/broker-dead-letters.ts
 import { DelayedDelivery } from '../queues/delay/delayed-delivery.ts';
 import { Permits } from '../queues/delivery/permits.ts';
 import { JobLedgers } from '../queues/jobs/job-ledgers.ts';
+import { DelayedCopies } from '../queues/maintenance/delayed-copies.ts';
+import { IdleGroups } from '../queues/maintenance/idle-groups.ts';
+import { QueueFindings } from '../queues/maintenance/queue-findings.ts';
+import { SoleReplicaFlush } from '../queues/maintenance/sole-replica-flush.ts';
 import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share-partitions.ts';
-import { DelayedCopies } from '../queues/upkeep/delayed-copies.ts';
-import { IdleGroups } from '../queues/upkeep/idle-groups.ts';
-import { QueueFindings } from '../queues/upkeep/queue-findings.ts';
-import { SoleReplicaFlush } from '../queues/upkeep/sole-replica-flush.ts';
 import { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';
 import { TopicSchemas } from '../registry/validation/topic-schemas.ts';
 import type { AlterPartition } from '../replication/leader/isr-proposals.ts';

@@ -15,7 +15,7 @@ function leadershipChanges({ partition }: TestReplica) {
 
 describe('a newly opened partition', () => {
   it('starts at the checkpointed high watermark, within the bounds of its log', () => {
-    const prepareLog = (log) => log.upkeep.advanceStartOffset(1);
+    const prepareLog = (log) => log.maintenance.advanceStartOffset(1);
     const setup = { state: { leader: 2 }, recordEpochs: [1, 1, 1], prepareLog };
     const opened = [undefined, 0, 2, 9].map((highWatermark) => new TestReplica({ ...setup, highWatermark }).partition);
     assert.deepEqual(

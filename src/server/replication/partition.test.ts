@@ -164,9 +164,9 @@ test('if the local log starts after the log start offset, clients learn both off
   assert.deepEqual(await starts(), [40, 100]);
   const outcome = log.reader.read(99, { maxBytes: 1000, minOneBatch: true, upTo: 101 });
   assert.equal(outcome.ok || outcome.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
-  log.upkeep.advanceStartOffset(60);
+  log.maintenance.advanceStartOffset(60);
   assert.deepEqual(await starts(), [60, 100]);
-  log.upkeep.advanceStartOffset(101);
+  log.maintenance.advanceStartOffset(101);
   assert.deepEqual(await starts(), [101, 101]);
 });
 

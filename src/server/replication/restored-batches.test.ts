@@ -152,7 +152,7 @@ test('recovery and compaction accept producers from two clusters whose ids colli
     const log = await openLog({ directory, topic: 't', partition: 0, config: crashed.config }, dependencies);
     log.updateHighWatermark(log.endOffset);
     assert.equal(log.lastStableOffset, 8);
-    log.upkeep.roll();
+    log.maintenance.roll();
     await compactOnce(log, clock);
     assert.deepEqual(readEntries(log), ['0:a=8', '4:c=0']);
     await log.close();

@@ -30,7 +30,7 @@ export interface TopicPolicy {
   readonly flushesSoleReplica?: boolean;
   /** Why no partitions can be added. */
   readonly fixedPartitions?: string;
-  /** Retention deletes only below the offsets that all of these holders have passed to `LogUpkeep.retainFrom`. */
+  /** Retention deletes only below the offsets that all of these holders have passed to `LogMaintenance.retainFrom`. */
   readonly retentionHolds?: readonly string[];
   /** A hold whose config was explicitly set to false, and so must not be reported as lost. */
   readonly endedHold?: string;

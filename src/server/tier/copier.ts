@@ -106,7 +106,9 @@ export class Copier {
     const again = this.lostCopies.range ?? { from: this.#copiedTo, to: 0 };
     const from = Math.min(this.#copiedTo, again.from);
     const due =
-      log.config.tier === undefined ? [] : dueSegments(log.upkeep.segmentSummaries(), from, log.config.tier, nowMs);
+      log.config.tier === undefined
+        ? []
+        : dueSegments(log.maintenance.segmentSummaries(), from, log.config.tier, nowMs);
     const waiting = due.filter(({ baseOffset, nextOffset }) => baseOffset < again.to || nextOffset > this.#copiedTo);
     const sinceMs = this.#dueSinceMs;
     this.#dueSinceMs = new Map(waiting.map(({ baseOffset }) => [baseOffset, sinceMs.get(baseOffset) ?? nowMs]));
@@ -119,7 +121,7 @@ export class Copier {
     if (due === undefined) return;
     // Probe first, so that retries do not reread the segment while the store is unavailable.
     if (this.#lastError !== undefined) await context.store.head(`${partitionPrefix(partition)}probe`, this.#signal);
-    const local = await partition.log.upkeep.closedSegment(due.baseOffset, this.#signal, this.#threadsFor(due));
+    const local = await partition.log.maintenance.closedSegment(due.baseOffset, this.#signal, this.#threadsFor(due));
     if (local === undefined) {
       if (partition.log.failure !== undefined) throw partition.log.failure;
       throw new SluiceError(

@@ -25,12 +25,12 @@ export async function applyLocalRetention(
   const { truncations } = log;
   const isUnchanged = () => !signal.aborted && partition.log === log && log.truncations === truncations;
   if (log.offline || log.writer?.isHanging) return;
-  await log.upkeep.applyRetentionInSlices(clock.wallMs());
-  const expiredTo = log.upkeep.locallyExpiredTo(clock.wallMs());
+  await log.maintenance.applyRetentionInSlices(clock.wallMs());
+  const expiredTo = log.maintenance.locallyExpiredTo(clock.wallMs());
   // If the catalog cannot load, this rejects with the reason.
   if (!catalog.isLoaded && log.localStartOffset < expiredTo) await catalog.catchUp(signal);
   while (isUnchanged() && catalog.isLoaded) {
-    const from = Math.max(log.upkeep.tieredTo, log.localStartOffset);
+    const from = Math.max(log.maintenance.tieredTo, log.localStartOffset);
     if (from >= expiredTo) return;
     const copy = copyAt(replica, from);
     if (copy === undefined) return rejectGap(replica, from);
@@ -48,8 +48,8 @@ export async function applyLocalRetention(
     // Recovery cannot rebuild leader epochs and producer state from deleted segments.
     if (isUnchanged() && log.recoveryPoint < tieredTo) await log.flush();
     if (!isUnchanged() || log.writer?.isHanging) return;
-    log.upkeep.markTiered(tieredTo);
-    await log.upkeep.applyRetentionInSlices(clock.wallMs());
+    log.maintenance.markTiered(tieredTo);
+    await log.maintenance.applyRetentionInSlices(clock.wallMs());
   }
 }
 

@@ -218,5 +218,5 @@ it('blocks retention for a group without workers when its topic becomes a queue'
   const ledger = [...services.queues.ledgers.loaded()].find(({ source }) => source.topicId === id)!;
   await eventually(async () => assert.equal(new Map(ledger.tables()).get('asleep')?.startOffset, 0));
   await ledger.snapshots.write();
-  assert.equal(logOf(topic).upkeep.retainedFrom, 0);
+  assert.equal(logOf(topic).maintenance.retainedFrom, 0);
 });

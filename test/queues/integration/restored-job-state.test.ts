@@ -117,7 +117,7 @@ test('a leader loads a queue whose jobs and snapshot are only in tiered storage'
   await stock(client);
   await ledger().snapshots.write();
   const { log } = ledger().source;
-  log.upkeep.roll();
+  log.maintenance.roll();
   await client.queue('jobs').add('x'.repeat(1000), { id: 'large' });
   await until(() => log.localStartOffset > ledger().writer.snapshotOffset);
   await close();

@@ -60,7 +60,7 @@ test('a leader change or shutdown aborts an upload in progress without waiting f
   await producer.send({ ...EVENTS, value: 'deleted' });
   const deleted = await upload(0);
   await admin.deleteRecords([{ ...EVENTS, before: 1n }]);
-  await until(() => services[0]!.logs.get(EVENTS)!.upkeep.segmentSummaries()[0]!.baseOffset === 1);
+  await until(() => services[0]!.logs.get(EVENTS)!.maintenance.segmentSummaries()[0]!.baseOffset === 1);
   deleted.proceed();
 
   await producer.send({ ...EVENTS, value: 'kept' });

@@ -162,7 +162,7 @@ describe('orphaned objects in the store', { concurrency: true }, () => {
     const site = new TieredSite(context);
     const node = await site.start('data');
     const folder = await node.create('events', 'a');
-    const persist = context.mock.method(node.logOf('events').upkeep, 'persistStartOffset', async () => false);
+    const persist = context.mock.method(node.logOf('events').maintenance, 'persistStartOffset', async () => false);
     await node.configure('events', { 'retention.ms': '1' });
     await until(() => node.services.tier!.counters.activities.delete.errors > 0);
     assert.match(

@@ -147,7 +147,7 @@ describe('delayed delivery', () => {
       const cluster = await start({ ...retention, 'internal.segment.bytes': '130' });
       const applyRetention = async () => {
         await pass(cluster, 1500);
-        for (const id of cluster.brokerIds) cluster.log(id).upkeep.applyRetention(cluster.clock.wallMs());
+        for (const id of cluster.brokerIds) cluster.log(id).maintenance.applyRetention(cluster.clock.wallMs());
         return cluster.brokerIds.map((id) => cluster.log(id).startOffset);
       };
       for (const job of [['old'], ['kept', cluster.clock.wallMs() + DAY_MS], ['later']] as const) {
@@ -157,7 +157,7 @@ describe('delayed delivery', () => {
       assert.deepEqual(await applyRetention(), [1, 1, 1]);
       await cluster.stop(2);
       await cluster.start(2);
-      assert.equal(cluster.log(2).upkeep.applyRetention(cluster.clock.wallMs()), 0);
+      assert.equal(cluster.log(2).maintenance.applyRetention(cluster.clock.wallMs()), 0);
       await cluster.until(() => cluster.state().isr.includes(2), 'the broker is in sync');
       cluster.controller.elect(TOPIC_ID, 0, 2);
       cluster.clock.jumpWall(DAY_MS);

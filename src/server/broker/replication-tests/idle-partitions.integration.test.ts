@@ -78,7 +78,7 @@ describe('a follower with busy and idle partitions', () => {
     const cluster = await TestCluster.create({ partitions: PARTITIONS });
     await write(cluster, 3);
     await keepBusy(cluster, 100);
-    cluster.partition(1, 3).log.upkeep.advanceStartOffset(1);
+    cluster.partition(1, 3).log.maintenance.advanceStartOffset(1);
     await keepBusy(cluster, 300);
     assert.equal(cluster.log(2, 3).startOffset, 1);
     assert.equal(cluster.partition(1, 3).commits.lowWatermark, 1);

@@ -182,8 +182,8 @@ export class ReplicationHistory {
     if (!this.cluster.nodes.has(leader)) return;
     const partition = this.cluster.partition(leader, index);
     if (partition.log.failure !== undefined) return;
-    partition.log.upkeep.advanceStartOffset(this.cluster.random.below(partition.highWatermark + 1));
-    partition.log.upkeep.applyRetention(this.cluster.clock.wallMs());
+    partition.log.maintenance.advanceStartOffset(this.cluster.random.below(partition.highWatermark + 1));
+    partition.log.maintenance.applyRetention(this.cluster.clock.wallMs());
   }
 
   /** Removes one of three in-sync replicas, or adds a missing one. */

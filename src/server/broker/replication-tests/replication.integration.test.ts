@@ -215,8 +215,8 @@ describe('a follower', () => {
     for (const value of ['a', 'b', 'c', 'd', 'e']) {
       await cluster.finish(cluster.produce(1, [value.repeat(100)]));
     }
-    assert.equal(cluster.partition(1).log.upkeep.advanceStartOffset(4), ErrorCode.NONE);
-    cluster.log(1).upkeep.applyRetention(cluster.clock.wallMs());
+    assert.equal(cluster.partition(1).log.maintenance.advanceStartOffset(4), ErrorCode.NONE);
+    cluster.log(1).maintenance.applyRetention(cluster.clock.wallMs());
     await cluster.start(3);
     await cluster.until(() => cluster.state().isr.length === 3, 'the follower is in sync');
     assert.equal(cluster.log(3).startOffset, 4);
@@ -226,7 +226,7 @@ describe('a follower', () => {
   it('follows the log start offset of its leader', async () => {
     const cluster = await TestCluster.create();
     await cluster.finish(cluster.produce(1, ['a', 'b', 'c']));
-    cluster.partition(1).log.upkeep.advanceStartOffset(2);
+    cluster.partition(1).log.maintenance.advanceStartOffset(2);
     await cluster.until(
       () => cluster.log(2).startOffset === 2 && cluster.log(3).startOffset === 2,
       'followers receive the log start offset',

@@ -94,7 +94,7 @@ test('a log replay handles a start offset inside a batch and an end offset in a 
   const { log, overwrite } = logFixture();
   replicate(log, data({ count: 3 }), data({ offset: 9 }));
   log.truncateTo(5);
-  log.upkeep.advanceStartOffset(1);
+  log.maintenance.advanceStartOffset(1);
   const replayAll = () => replay(log, newBudget(), () => assert.equal(Log.partsOf(log).compaction.replays, 1));
   assert.deepEqual(await replayAll(), { count: 2, offsets: [1, 2] });
   const { size } = log;

@@ -378,7 +378,7 @@ test('a load is queued by the size of the records after the start offset, and fr
     [4, undefined],
   ]) {
     const { shard, log, clock, replica } = setUp(new TestReplica({ recordEpochs: [0, 0, 0, 0], state: SOLE_LEADER }));
-    log.upkeep.advanceStartOffset(startOffset);
+    log.maintenance.advanceStartOffset(startOffset);
     const leave = mock.fn();
     const enter = mock.method(LoadQueue.of(clock), 'enter', () => ({ admitted: new Promise(() => undefined), leave }));
     void shard.load();

@@ -102,7 +102,7 @@ describe('the transaction coordinator', () => {
       return broker.immediately(broker.coordinator.list(() => true));
     };
     const before = await loaded();
-    log.upkeep.roll();
+    log.maintenance.roll();
     const compaction = await broker.immediately(compactOnce(log, broker.clock));
     assert.deepEqual([compaction?.recordsKept, compaction?.upTo], [3, log.endOffset]);
     assert.deepEqual(await loaded(), before);

@@ -23,7 +23,7 @@ async function rolledLog(seed: number) {
   const disk = new SimulatedDisk({ random: seededRandom(seed), mode: 'any', nowMs: () => 1 });
   const log = await open(disk);
   for (const offset of [0, 1, 2]) assert.ok(log.appender.appendAsFollower(batchAt(offset)).ok);
-  log.upkeep.roll();
+  log.maintenance.roll();
   return { disk, log };
 }
 

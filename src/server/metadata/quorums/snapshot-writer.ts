@@ -108,10 +108,10 @@ export class SnapshotWriter {
     for (const old of kept.splice(MAX_SNAPSHOTS)) removeSnapshot(directory, old, fileSystem);
     const log = openLog();
     // The log is deleted in whole segments, so a new one starts at each snapshot.
-    log.upkeep.roll();
+    log.maintenance.roll();
     if (kept.length === MAX_SNAPSHOTS) {
-      log.upkeep.advanceStartOffset(kept.at(-1)!.offset);
-      log.upkeep.applyRetention(clock.wallMs());
+      log.maintenance.advanceStartOffset(kept.at(-1)!.offset);
+      log.maintenance.applyRetention(clock.wallMs());
     }
     onWritten?.();
   }

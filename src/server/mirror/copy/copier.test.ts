@@ -171,7 +171,7 @@ describe('the copier', () => {
       source.elect();
       site.clock.jumpWall(8 * DAY_MS);
       if (side === 'source') source.start = 2;
-      else assert.equal(site.partition.log.upkeep.applyRetention(site.clock.wallMs()), 1);
+      else assert.equal(site.partition.log.maintenance.applyRetention(site.clock.wallMs()), 1);
       await site.lead();
       await site.copy();
       await site.copy('c');
@@ -200,11 +200,11 @@ describe('the copier', () => {
     const { log } = site.partition;
     site.configure({ queue: {} as QueueConfig, policy: { mirrorId: 'id', retentionHolds: ['jobs'] } });
     await site.copy('a', 'b');
-    log.upkeep.roll();
-    assert.equal(log.upkeep.applyRetention(site.clock.wallMs() + 8 * DAY_MS), 0);
+    log.maintenance.roll();
+    assert.equal(log.maintenance.applyRetention(site.clock.wallMs() + 8 * DAY_MS), 0);
     source.start = 2;
     await site.copy('c');
-    log.upkeep.applyRetention(site.clock.wallMs() + 8 * DAY_MS);
+    log.maintenance.applyRetention(site.clock.wallMs() + 8 * DAY_MS);
     assert.equal(log.startOffset, 2);
   });
 
@@ -233,7 +233,7 @@ describe('the copier', () => {
     async (site, source) => {
       await site.copy('a', 'b');
       site.clock.jumpWall(8 * DAY_MS);
-      site.partition.log.upkeep.applyRetention(site.clock.wallMs());
+      site.partition.log.maintenance.applyRetention(site.clock.wallMs());
       source.elect(1);
       source.write(['x'], { timestamp: site.clock.wallMs() });
       await site.lead();
@@ -285,9 +285,9 @@ describe('the copier', () => {
     await site.copy('a');
     Object.assign(source, { start: 9, end: 9 });
     await site.copy('b');
-    site.partition.log.upkeep.advanceStartOffset(8);
+    site.partition.log.maintenance.advanceStartOffset(8);
     assert.deepEqual(site.findings, ['mirror-gaps']);
-    site.partition.log.upkeep.advanceStartOffset(9);
+    site.partition.log.maintenance.advanceStartOffset(9);
     await site.copy('c');
     assert.deepEqual([site.state.gaps, site.findings], [undefined, []]);
   });

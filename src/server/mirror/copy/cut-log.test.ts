@@ -68,7 +68,7 @@ for (const [start, cut] of [
 ] as const) {
   test(`a log starting at ${start} is truncated to ${cut}, and isSettled becomes true once the follower has truncated`, async () => {
     const partition = leader();
-    partition.log.upkeep.advanceStartOffset(start);
+    partition.log.maintenance.advanceStartOffset(start);
     partition.update(NEXT_STATE);
     await cutLog(partition, cut, signal);
     await cutLog(partition, cut, signal);

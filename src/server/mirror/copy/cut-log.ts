@@ -94,7 +94,7 @@ async function afterFirstBatch(partition: Partition): Promise<Truncation> {
     // The caller's flush reports a failure.
     outcome.durable?.catch(() => undefined);
     log.updateHighWatermark(end);
-    log.upkeep.advanceStartOffset(startOffset);
+    log.maintenance.advanceStartOffset(startOffset);
   };
   return { end, truncate };
 }

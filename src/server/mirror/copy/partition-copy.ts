@@ -391,7 +391,7 @@ export class PartitionCopy {
     while (this.#uncommitted.length > 0 && this.#uncommitted[0]!.end <= committed) this.#uncommitted.shift();
     this.lag.commit(highWatermark);
     if (this.#wantedStart > log.startOffset && this.#wantedStart <= highWatermark)
-      log.upkeep.advanceStartOffset(this.#wantedStart);
+      log.maintenance.advanceStartOffset(this.#wantedStart);
   }
 
   /** Must be called periodically. Also retries failed operations. */
@@ -410,7 +410,7 @@ export class PartitionCopy {
       this.#store(withoutGapsBefore(partition.partition, startOffset));
     const { start, stable } = this.lag.complete;
     // A mirrored queue has no job ledger, but the source deletes only records that its own ledger no longer needs.
-    if (partition.log.config.queue !== undefined && start >= 0) partition.log.upkeep.retainFrom('jobs', start);
+    if (partition.log.config.queue !== undefined && start >= 0) partition.log.maintenance.retainFrom('jobs', start);
     // The last stable offset is never below the log start offset, even if an open transaction starts there.
     if (stable <= start || partition.lastStableOffset >= stable) return;
     const lost = openTransactions(partition).find(({ transactionStartOffset }) => transactionStartOffset < stable);

@@ -179,7 +179,7 @@ export class PartitionSchedule {
       await TurnBudget.of(this.#dependencies.clock).next('indexing delayed records');
     }
     this.#index.prune(partition.startOffset);
-    partition.log.upkeep.retainFrom('delays', this.#index.firstOffset);
+    partition.log.maintenance.retainFrom('delays', this.#index.firstOffset);
   }
 
   #hasBasis(): boolean {

@@ -319,7 +319,7 @@ describe('retention', () => {
         await queue.pass(ms);
         await queue.settle(log.flush());
         await queue.settle(undefined);
-        log.upkeep.applyRetention(queue.clock.wallMs());
+        log.maintenance.applyRetention(queue.clock.wallMs());
         return log.startOffset;
       };
       await queue.add(['a']);
@@ -340,7 +340,7 @@ describe('retention', () => {
         await queue.finish([3]);
         const full = context.mock.getter(queue.source.log.space, 'isFull', () => isDiskFull);
         assert.equal(await queue.settle(queue.ledger.cancelBelow(2)), ErrorCode.NONE);
-        queue.source.log.upkeep.advanceStartOffset(2);
+        queue.source.log.maintenance.advanceStartOffset(2);
         full.mock.restore();
         await queue.pass(1000);
         assert.equal((await queue.table()).count(JobState.cancelled), 2);
@@ -361,13 +361,13 @@ describe('a job ledger after one group has finished its jobs', () => {
         await queue.add(['a', 'b']);
         await queue.finish([0, 1]);
         await queue.settle(queue.ledger.snapshots.write());
-        assert.ok(log.upkeep.retainedFrom > 1);
+        assert.ok(log.maintenance.retainedFrom > 1);
         if (groupId === 't') await queue.settle(queue.ledger.reset('t', 0));
         assert.deepEqual(await queue.unfinished(groupId), [0, 1]);
-        assert.equal(log.upkeep.retainedFrom, 0);
+        assert.equal(log.maintenance.retainedFrom, 0);
         await queue.reload();
         await queue.settle(log.flush());
-        assert.equal(log.upkeep.retainedFrom, 0);
+        assert.equal(log.maintenance.retainedFrom, 0);
       }));
   }
 
@@ -399,7 +399,7 @@ for (const hasSnapshot of [true, false]) {
       const { log } = queue.source;
       await queue.table();
       await queue.add(['a', 'b']);
-      log.upkeep.roll();
+      log.maintenance.roll();
       await queue.add(['c']);
       if (hasSnapshot) await queue.settle(queue.ledger.snapshots.write());
       queue.disk.isFull = true;
@@ -408,7 +408,7 @@ for (const hasSnapshot of [true, false]) {
       queue.disk.hasReserveFor = () => !hasSnapshot;
       await queue.pass(2 * HOUR);
       await queue.settle(log.flush());
-      assert.equal(log.upkeep.applyRetention(queue.clock.wallMs()), 1);
+      assert.equal(log.maintenance.applyRetention(queue.clock.wallMs()), 1);
       await queue.reload();
       assert.deepEqual(await queue.unfinished(), [2]);
     }));

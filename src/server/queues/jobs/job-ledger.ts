@@ -368,7 +368,7 @@ export class JobLedger implements Ledger, LedgerParts {
     state.all.set(name, table);
     if (!earlier.all.has(null)) state.all.delete(null);
     this.idsKnownAt = source.highWatermark;
-    source.log.upkeep.retainFrom(JOBS_HOLD, 0);
+    source.log.maintenance.retainFrom(JOBS_HOLD, 0);
     this.#wakeWatchers();
     return this.snapshots.write();
   }
@@ -446,7 +446,7 @@ export class JobLedger implements Ledger, LedgerParts {
     this.failure = failure;
     for (const stop of this.#stopListening) stop();
     // A follower deletes only what its leader has deleted.
-    this.source.log.upkeep.retainFrom(JOBS_HOLD, 0);
+    this.source.log.maintenance.retainFrom(JOBS_HOLD, 0);
     this.writer.close();
     this.schedules.close();
     for (const table of this.state.all.values()) table.close();

@@ -64,7 +64,7 @@ export class Snapshots {
     const startOffset = state.lowest('startOffset');
     this.#last = { ...this.#last, retainFrom: Math.min(this.#last.retainFrom, startOffset) };
     this.#heldFrom = Math.min(this.#heldFrom, startOffset);
-    source.log.upkeep.retainFrom(JOBS_HOLD, this.#heldFrom);
+    source.log.maintenance.retainFrom(JOBS_HOLD, this.#heldFrom);
   }
 
   noteFact(): void {
@@ -103,7 +103,7 @@ export class Snapshots {
     this.#nextReleaseMs = clock.monotonicMs() + this.#last.bytes / RELEASE_BYTES_PER_MS;
     writer.writeAll();
     // Roll the log first, because a snapshot in the old segment would keep it from expiring.
-    if (expiredTo >= log.endOffset) log.upkeep.roll();
+    if (expiredTo >= log.endOffset) log.maintenance.roll();
     void this.write();
   }
 
@@ -117,7 +117,7 @@ export class Snapshots {
     if (retentionMs < 0 && retentionBytes < 0) return undefined;
     // Only tiered storage knows the age of remote segments.
     if (offset < log.localStartOffset) return isCurrentSnapshot ? undefined : offset + 1;
-    const segments = log.upkeep.segmentSummaries().filter(({ nextOffset }) => nextOffset > offset);
+    const segments = log.maintenance.segmentSummaries().filter(({ nextOffset }) => nextOffset > offset);
     const [first] = segments;
     if (first === undefined || (isCurrentSnapshot && first.baseOffset === offset)) return undefined;
     const laterBytes = segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, -first.sizeBytes);

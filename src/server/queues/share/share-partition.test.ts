@@ -149,7 +149,7 @@ describe('record acquisition', () => {
       for (let batch = 0; batch < 3; batch++) queue.add(values(4));
       const held = await queue.fetch('a', { maxRecords: 1 });
       await queue.acknowledge('a', held.slice(2), release);
-      queue.sources[0]!.log.upkeep.advanceStartOffset(6);
+      queue.sources[0]!.log.maintenance.advanceStartOffset(6);
       assert.deepEqual(offsetsOf(await queue.fetch('b')), numbers(6, 6));
       assert.deepEqual(await queue.acknowledge('a', held.slice(0, 2), accept), []);
       assert.equal(queue.stored[0]!.startOffset, 6);

@@ -25,7 +25,7 @@ for (const [field, change] of Object.entries({
   'end offset': (log) => log.appender.appendAsFollower(batch(1)),
   'start offset': (log) => {
     log.updateHighWatermark(1);
-    log.upkeep.advanceStartOffset(1);
+    log.maintenance.advanceStartOffset(1);
   },
   'last epoch': (log) => Log.partsOf(log).epochs.assign(EPOCH + 1, 1),
 })) {

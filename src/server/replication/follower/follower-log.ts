@@ -32,7 +32,7 @@ function appendAcrossStart(log: FollowerLog, fetched: Buffer, leaderEpoch: Leade
   if (log.failure !== undefined) return outcome;
   if (log.endOffset < endOffset) log.truncateFullyAndStartAt(endOffset, startOffset);
   log.updateHighWatermark(highWatermark);
-  log.upkeep.advanceStartOffset(startOffset);
+  log.maintenance.advanceStartOffset(startOffset);
   return outcome;
 }
 

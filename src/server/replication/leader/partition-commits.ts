@@ -262,9 +262,9 @@ export class PartitionCommits implements WriteListener {
     this.#committedWhenWritten = log.nextOffset > endOffset ? Math.min(leaderHighWatermark, log.nextOffset) : 0;
     this.#startWhenWritten = leaderStartOffset;
     if (highWatermark > before) log.updateHighWatermark(highWatermark);
-    if (leaderStartOffset > startOffset) log.upkeep.advanceStartOffset(Math.min(leaderStartOffset, highWatermark));
+    if (leaderStartOffset > startOffset) log.maintenance.advanceStartOffset(Math.min(leaderStartOffset, highWatermark));
     // Kafka waits for the next checkpoint, so deleted records can return if all replicas crash.
-    if (log.startOffset > startOffset) void log.upkeep.persistStartOffset();
+    if (log.startOffset > startOffset) void log.maintenance.persistStartOffset();
     if (highWatermark > before) this.#partition.reader.wakeConsumers(UNKNOWN_BYTES);
   }
 
@@ -276,7 +276,7 @@ export class PartitionCommits implements WriteListener {
     const rejection = this.#advanceStartOffset(offset === -1 ? this.#log.highWatermark : offset);
     if (rejection !== ErrorCode.NONE) return { errorCode: rejection, lowWatermark: -1 };
     const { startOffset } = this.#log;
-    if (!(await this.#log.upkeep.persistStartOffset()))
+    if (!(await this.#log.maintenance.persistStartOffset()))
       return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, lowWatermark: -1 };
     return { errorCode: await this.#untilDeleted(startOffset, timeoutMs), lowWatermark: this.lowWatermark };
   }
@@ -285,7 +285,7 @@ export class PartitionCommits implements WriteListener {
     const { compactPolicy, deletePolicy, policy } = this.#log.config;
     if (this.#partition.leadership === undefined) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (compactPolicy && !deletePolicy && policy.restoreId === undefined) return ErrorCode.POLICY_VIOLATION;
-    return offset < 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : this.#log.upkeep.advanceStartOffset(offset);
+    return offset < 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : this.#log.maintenance.advanceStartOffset(offset);
   }
 
   /** Waits until no replica on an active broker has records below `requiredOffset`. */

@@ -137,7 +137,7 @@ describe('divergence detection (KIP-595)', () => {
   it('reports OFFSET_OUT_OF_RANGE for a future epoch or a deleted offset', () => {
     const replica = new TestReplica({ recordEpochs, highWatermark: 3 });
     assert.equal(errorOf(replica.followerFetch(1, { lastFetchedEpoch: 9 })), OFFSET_OUT_OF_RANGE);
-    replica.log.upkeep.advanceStartOffset(1);
+    replica.log.maintenance.advanceStartOffset(1);
     assert.equal(errorOf(replica.followerFetch(0, { lastFetchedEpoch: 1 })), OFFSET_OUT_OF_RANGE);
   });
 

@@ -94,7 +94,7 @@ describe('a follower stream', () => {
     assert.deepEqual([await follower.receive(pushHeader(0, 0, 2, 0, 0)), partition.highWatermark], [[], 2]);
     assert.deepEqual(await follower.receive(pushHeader(0, 0, 2, 1, 0)), ['ack 0 1..2 0B']);
     assert.deepEqual(await follower.heartbeatAfter(0), ['heartbeat']);
-    partition.log.upkeep.advanceStartOffset(2);
+    partition.log.maintenance.advanceStartOffset(2);
     assert.deepEqual(await follower.heartbeatAfter(0), ['heartbeat', 'ack 0 2..2 0B']);
   });
 

@@ -182,7 +182,7 @@ describe('pushing', () => {
     assert.deepEqual(leader.acknowledge(0, 1, 100), []);
     assert.deepEqual(leader.wait(), ['heartbeat', 'push 0@0 0B hw=1 start=0']);
     assert.deepEqual(leader.wait(), ['heartbeat']);
-    leader.partitions[0].log.upkeep.advanceStartOffset(1);
+    leader.partitions[0].log.maintenance.advanceStartOffset(1);
     assert.deepEqual(leader.wait().sort(), ['heartbeat', 'push 0@0 0B hw=1 start=1']);
   });
 

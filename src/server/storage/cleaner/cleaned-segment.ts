@@ -18,7 +18,7 @@ import {
   TIME_INDEX_SUFFIX,
 } from '../log/log-files.ts';
 import type { LogState } from '../log/log-state.ts';
-import { flushJob } from '../log/upkeep-jobs.ts';
+import { flushJob } from '../log/maintenance-jobs.ts';
 import { type AbortedTransaction, TRANSACTION_ENTRY_BYTES } from '../producers/transaction-index.ts';
 import { OFFSET_ENTRY_BYTES } from '../segment/offset-index.ts';
 import type { Segment } from '../segment/segment.ts';

@@ -43,12 +43,12 @@ test('compaction keeps the latest value of every key at its offset, and does not
       { key: 'a', value: '2' },
     ]);
     append(log, [{ key: 'b', value: '2' }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [
       { key: 'c', value: '1' },
       { key: 'a', value: '3' },
     ]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'c', value: '2' }]);
     const compaction = await compactOnce(log, clock);
     assert.equal(compaction?.upTo, 6);
@@ -67,7 +67,7 @@ test('a read at an offset that compaction removed returns the next batch', async
     const log = compactedLog(directory, clock);
     for (let number = 0; number < 10; number++) append(log, [{ key: 'k', value: `${number}` }]);
     append(log, [{ key: 'other', value: 'x' }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'last', value: 'y' }]);
     await compactOnce(log, clock);
     assert.deepEqual(readEntries(log), ['9:k=9', '10:other=x', '11:last=y']);
@@ -92,20 +92,20 @@ test('a tombstone is retained for delete.retention.ms after its first compaction
     const log = compactedLog(directory, clock);
     append(log, [{ key: 'a', value: '1' }]);
     append(log, [{ key: 'a', value: null, timestamp: FIRST_TIMESTAMP + 5 }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'b', value: '1' }]);
     await compactOnce(log, clock);
     const [first] = readBatches(log);
     assert.equal(first?.horizon, clock.wall + 1000);
     assert.deepEqual(first?.records, [{ offset: 1, key: 'a', value: null, timestamp: FIRST_TIMESTAMP + 5 }]);
     clock.advance(999);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'c', value: '1' }]);
     await compactOnce(log, clock);
     assert.deepEqual(readEntries(log), ['1:a=null', '2:b=1', '3:c=1']);
     assert.equal(readBatches(log)[0]?.horizon, first?.horizon, 'the horizon is set once');
     clock.advance(1);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'd', value: '1' }]);
     await compactOnce(log, clock);
     assert.deepEqual(readEntries(log), ['2:b=1', '3:c=1', '4:d=1']);
@@ -122,7 +122,7 @@ test('records without a key are dropped', async () => {
       { key: 'a', value: '1' },
     ]);
     append(log, [{ key: null, value: 'lost, but not its offset' }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     log.setConfig({ ...log.config, compactPolicy: true });
     const compaction = await compactOnce(log, clock);
     assert.equal(compaction?.recordsWithoutKey, 2);
@@ -150,7 +150,7 @@ for (const [codec, name] of ['none', 'gzip', 'snappy', 'lz4', 'zstd'].entries())
         { codec, producerId: 7, producerEpoch: 1, baseSequence: 0 },
       );
       append(log, [{ key: 'c', value: 'five' }], { codec });
-      log.upkeep.roll();
+      log.maintenance.roll();
       await compactOnce(log, clock);
       assert.deepEqual(readAll(log, 0).subarray(0, whole.length), whole);
       const batches = readBatches(log);
@@ -181,7 +181,7 @@ test("the last batch of a producer is retained as an empty batch, so a restarted
     append(log, [{ key: 'a', value: '1' }], { producerId: 5, producerEpoch: 2, baseSequence: 0 });
     append(log, [{ key: 'a', value: '2' }], { producerId: 5, producerEpoch: 2, baseSequence: 1 });
     append(log, [{ key: 'a', value: '3' }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     await compactOnce(log, clock);
     const shapes = readBatches(log).map(({ baseOffset, producerId, baseSequence, records }) => [
       baseOffset,
@@ -222,7 +222,7 @@ test('aborted records are removed immediately; markers stay while their data doe
     mark(log, ControlType.ABORT, { producerId: 2 });
     append(log, [{ key: 'a', value: 'later' }]);
     // The last batches of the producers are above the compacted range, so no batch must stay for them.
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'z', value: '1' }], transactional(1, 1));
     append(log, [{ key: 'z', value: '2' }], transactional(2, 1));
     mark(log, ControlType.COMMIT, { producerId: 1 });
@@ -230,7 +230,7 @@ test('aborted records are removed immediately; markers stay while their data doe
     log.updateHighWatermark(log.endOffset);
     const shape = () => readBatches(log).map(({ baseOffset, control }) => `${baseOffset}${control ? 'c' : ''}`);
     const pass = async (): Promise<void> => {
-      log.upkeep.roll();
+      log.maintenance.roll();
       append(log, [{ key: 'next', value: `${clock.wall}` }]);
       log.updateHighWatermark(log.endOffset);
       await compactOnce(log, clock);
@@ -263,10 +263,10 @@ test('nothing at or above an open transaction or the high watermark is compacted
     const log = compactedLog(directory, clock);
     append(log, [{ key: 'a', value: '1' }]);
     append(log, [{ key: 'a', value: '2' }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'b', value: '1' }], { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true });
     append(log, [{ key: 'b', value: '2' }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'a', value: '3' }]);
     log.updateHighWatermark(1);
     assert.equal(await compactOnce(log, clock), undefined);
@@ -282,16 +282,16 @@ test('records are compacted after min.compaction.lag.ms, and at the latest after
     const clock = new JumpingClock();
     const log = compactedLog(directory, clock, { minCompactionLagMs: 1000, minCleanableRatio: 0.9 });
     append(log, [{ key: 'a', value: '1', timestamp: clock.wall }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'a', value: '2', timestamp: clock.wall + 500 }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'b', value: '1', timestamp: clock.wall + 500 }]);
     assert.equal(await findDirtyRange(Log.partsOf(log), clock.wall), undefined);
     assert.equal((await findDirtyRange(Log.partsOf(log), clock.wall + 1000))?.upTo, 1);
     assert.equal((await findDirtyRange(Log.partsOf(log), clock.wall + 1500))?.upTo, 2);
     clock.advance(1500);
     await compactOnce(log, clock);
-    log.upkeep.roll();
+    log.maintenance.roll();
     log.setConfig({ ...log.config, minCompactionLagMs: 0, maxCompactionLagMs: 2000 });
     append(log, [{ key: 'b', value: '2', timestamp: clock.wall }]);
     assert.equal(await findDirtyRange(Log.partsOf(log), clock.wall), undefined, 'half of it is dirty');
@@ -305,7 +305,7 @@ test('a log with more keys than the key map holds takes several compactions', as
     const clock = new JumpingClock();
     const log = compactedLog(directory, clock);
     for (let number = 0; number < 100; number++) append(log, [{ key: `k${number % 50}`, value: `${number}` }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'active', value: '' }]);
     const stops: number[] = [];
     for (;;) {
@@ -328,12 +328,12 @@ test('a truncation stops a running compaction, and retention waits for it', asyn
     const clock = new JumpingClock();
     const log = compactedLog(directory, clock, { deletePolicy: true, retentionMs: 0 });
     for (let number = 0; number < 100; number++) append(log, [{ key: 'k', value: `${number}` }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'k', value: 'end' }]);
     const before = readAll(log, 0);
     const pass = compactOnce(log, clock);
     await new Promise((resolve) => setImmediate(resolve));
-    assert.equal(log.upkeep.applyRetention(clock.wall + 1e6), 0);
+    assert.equal(log.maintenance.applyRetention(clock.wall + 1e6), 0);
     log.truncateTo(100);
     assert.equal(await pass, undefined);
     assert.deepEqual(readAll(log, 0), before.subarray(0, readAll(log, 0).length));
@@ -341,7 +341,7 @@ test('a truncation stops a running compaction, and retention waits for it', asyn
       readdirSync(directory).filter((name) => /cleaned|swap/.test(name)),
       [],
     );
-    assert.equal(log.upkeep.applyRetention(clock.wall + 1e6), 1);
+    assert.equal(log.maintenance.applyRetention(clock.wall + 1e6), 1);
     await log.close();
   });
 });
@@ -357,7 +357,7 @@ for (const { stage, syncs, kept } of [
       const fileSystem = disk.boot();
       const log = newLog('/t-0', COMPACT, testDependencies({ clock, fileSystem }));
       for (const [key, value] of ['a1', 'b1', 'a2', 'c1']) append(log, [{ key: key!, value: value! }]);
-      log.upkeep.roll();
+      log.maintenance.roll();
       await log.flush();
       const sync = fileSystem.syncDirectoryAsync.bind(fileSystem);
       await new Promise<void>((resolve) => {
@@ -389,17 +389,17 @@ test('large files are never removed on the event loop, neither old segments nor 
     const cleaned = `${directory}/00000000000000000000.log.cleaned`;
     for (const value of ['1', '2', '3']) {
       append(log, [{ key: 'a', value }]);
-      log.upkeep.roll();
+      log.maintenance.roll();
       append(log, [{ key: 'b', value }]);
     }
     await compactOnce(log, clock);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'c', value: '1' }]);
     operations.length = 0;
     await compactOnce(log, clock);
     const setAside = operations.indexOf(`rename ${directory}/00000000000000000000.log`);
     assert.ok(operations.slice(0, setAside).includes(`removeAsync ${deleted}`), 'nothing is renamed over');
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'c', value: '2' }]);
     operations.length = 0;
     assert.equal(
@@ -426,7 +426,7 @@ test('a compacted segment keeps the modification time of the old ones if its rec
     const log = compactedLog(directory, clock);
     append(log, [{ key: 'a', value: '1', timestamp: -1 }]);
     append(log, [{ key: 'a', value: '2', timestamp: -1 }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'b', value: '1', timestamp: -1 }]);
     const path = `${directory}/00000000000000000000.log`;
     utimesSync(path, 1000, 1000);
@@ -445,7 +445,7 @@ test('a corrupt batch does not get a valid checksum', async () => {
       { key: 'a', value: 'first' },
       { key: 'a', value: 'second' },
     ]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     const fd = openSync(`${directory}/00000000000000000000.log`, 'r+');
     writeSync(fd, 'X', readAll(log, 0).indexOf('second'));
     closeSync(fd);
@@ -465,7 +465,7 @@ test('a worker thread compacts like the main thread', async () => {
     for (let number = 0; number < 500; number++) {
       append(log, [{ key: `k${number % 70}`, value: 'v'.repeat(number) }], { codec: number % 5 });
     }
-    log.upkeep.roll();
+    log.maintenance.roll();
     append(log, [{ key: 'end', value: '' }]);
     try {
       const compaction = await compactOnce(log, clock, { engine });

@@ -76,8 +76,8 @@ class Life {
   deleteRecords(): void {
     const { startOffset, highWatermark } = this.#log;
     const count = this.random.below(Math.ceil((highWatermark - startOffset) / 2) + 1);
-    assert.equal(this.#log.upkeep.advanceStartOffset(startOffset + count), ErrorCode.NONE);
-    this.#log.upkeep.applyRetention(this.clock.wall);
+    assert.equal(this.#log.maintenance.advanceStartOffset(startOffset + count), ErrorCode.NONE);
+    this.#log.maintenance.applyRetention(this.clock.wall);
   }
 
   /** Sometimes the topic has cleanup.policy=delete at the start, and the cleaner's checkpoint is lost. */
@@ -98,7 +98,7 @@ test('a consumer of a compacted log gets the latest value of every key after eac
     for (let round = 0; round < ROUNDS; round++) {
       const why = `seed ${seed}, round ${round}`;
       life.append(20 + life.random.below(60));
-      if (life.random.below(2) === 0) life.log.upkeep.roll();
+      if (life.random.below(2) === 0) life.log.maintenance.roll();
       life.clock.advance(life.random.below(1000));
       const producers = life.log.producers.active();
       const endOffset = life.log.endOffset;
@@ -122,7 +122,7 @@ test('a consumer gets the latest remaining value of every key when records of op
       life.append(20 + life.random.below(60));
       life.clock.advance(life.random.below(1000));
       if (life.random.below(2) === 0) life.deleteRecords();
-      if (life.random.below(2) === 0) life.log.upkeep.roll();
+      if (life.random.below(2) === 0) life.log.maintenance.roll();
       const outcome = await life.compact();
       life.model.check(life.log, why);
       if (outcome === 'all') life.model.checkCompacted(life.log, Log.partsOf(life.log).compaction.cleanedTo!, why);
@@ -140,7 +140,7 @@ for (const mode of ['journal', 'any', 'unordered'] as const satisfies readonly C
       const life = new Life(seed, mode);
       for (let crashes = 0; crashes < 12; crashes++) {
         life.append(10 + life.random.below(30));
-        if (life.random.below(3) === 0) life.log.upkeep.roll();
+        if (life.random.below(3) === 0) life.log.maintenance.roll();
         life.clock.advance(life.random.below(1000));
         await life.log.flush();
         const { endOffset, recoveryPoint } = life.log;

@@ -67,7 +67,7 @@ function transact(log: Log, count: number, type: 0 | 1 = ControlType.COMMIT): vo
   log.updateHighWatermark(log.endOffset);
 }
 
-const segmentsOf = (log: Log) => log.upkeep.segmentSummaries().length;
+const segmentsOf = (log: Log) => log.maintenance.segmentSummaries().length;
 const markersOf = (log: Log) => readBatches(log).filter(({ control, records }) => control && records.length > 0).length;
 
 scenario('the active segment is compacted once it exceeds the minimum size', {}, async ({ log, cleaner, replica }) => {
@@ -176,7 +176,7 @@ scenario(
   async ({ log, cleaner }) => {
     for (let index = 0; index < 2 * MANY; index++) {
       append(log, [{ key: 'key', value: VALUE }]);
-      if (index === 9) log.upkeep.roll();
+      if (index === 9) log.maintenance.roll();
     }
     assert.equal(await cleaner.cleanAll(), 0);
     log.updateHighWatermark(5);

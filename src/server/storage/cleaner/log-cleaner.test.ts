@@ -32,7 +32,7 @@ async function withTemporary(run: (path: string) => Promise<void>): Promise<void
 function fill(log: Log, segments: number, key: string): void {
   for (let segment = 0; segment < segments; segment++) {
     for (let number = 0; number < 10; number++) append(log, [{ key, value: `${segment}.${number}` }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
   }
 }
 
@@ -74,7 +74,7 @@ test('every log that is dirty enough is compacted, highest dirty ratio first', a
     const first = cleanerOf([half!], clock);
     assert.equal(await first.cleaner.cleanAll(), 1);
     append(half!, [{ key: 'b', value: '.'.repeat(30) }]);
-    half!.upkeep.roll();
+    half!.maintenance.roll();
     const { cleaner, cleaned, fields } = cleanerOf([plain!, half!, whole!], clock);
     assert.equal(await cleaner.cleanAll(), 2);
     assert.deepEqual(cleaned, ['whole', 'half']);
@@ -82,7 +82,7 @@ test('every log that is dirty enough is compacted, highest dirty ratio first', a
     assert.deepEqual([fields.length, total('recordsRead'), total('recordsKept')], [2, 22, 3]);
     assert.equal(readEntries(plain!).length, 20);
     append(half!, [{ key: 'c', value: '' }]);
-    half!.upkeep.roll();
+    half!.maintenance.roll();
     assert.equal(await cleaner.cleanAll(), 0, 'less than half of it is dirty');
     half!.setConfig({ ...half!.config, minCleanableRatio: 0.01 });
     assert.equal(await cleaner.cleanAll(), 1, 'a changed setting applies at once');

@@ -40,7 +40,7 @@ test('a slow move between directories does not resurrect a key that is deleted d
   append(log, [{ key: 'a', value: null }]);
   for (let round = 1; round <= 3; round++) {
     append(log, [{ key: 'b', value: '1' }]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     await until(() => manager.cleaner!.compactions === round);
   }
   rate = undefined;

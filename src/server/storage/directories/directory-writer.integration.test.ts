@@ -101,7 +101,7 @@ const COMPACTED: LogConfig = {
 function fillForCompaction(log: Log): void {
   for (let index = 0; index < 200; index++) {
     appendEntries(log, [{ key: `k${index % 100}`, value: `${index}` }]);
-    if (index === 120) log.upkeep.roll();
+    if (index === 120) log.maintenance.roll();
   }
   appendEntries(log, [{ key: 'x', value: 'x' }], {
     producerId: 1,
@@ -110,7 +110,7 @@ function fillForCompaction(log: Log): void {
     transactional: true,
   });
   mark(log, ControlType.ABORT, { producerId: 1 });
-  log.upkeep.roll();
+  log.maintenance.roll();
 }
 
 /** Collects the paths that the event loop writes to, and those that it syncs while it waits. */
@@ -190,9 +190,9 @@ async function changeEverything(manager: LogManager, clock: SimulatedClock): Pro
   await Promise.all([fill(plain), fill(compacted)]);
   plain.truncateTo(3);
   await fill(plain);
-  plain.upkeep.advanceStartOffset(4);
-  plain.upkeep.applyRetention(clock.wallMs());
-  await plain.upkeep.persistStartOffset();
+  plain.maintenance.advanceStartOffset(4);
+  plain.maintenance.applyRetention(clock.wallMs());
+  await plain.maintenance.persistStartOffset();
   await compactOnce(compacted, clock);
   for (const path of ['/b', '/a']) {
     manager.move(compacted, path);

@@ -110,7 +110,7 @@ test('after a crash logs are recovered from their recovery points', async () => 
     const first = await opened([path!]);
     const log = first.getOrCreate(T0, TOPIC_ID, defaultLogConfig);
     appendEach(log, ['a', 'b', 'c']);
-    log.upkeep.advanceStartOffset(1);
+    log.maintenance.advanceStartOffset(1);
     await first.close();
     rmSync(`${path}/.kafka_cleanshutdown`);
     const second = await opened([path!]);

@@ -78,7 +78,7 @@ test('a log moves to another directory with all its state while it is appended t
   for (let sequence = 0; sequence < 60; sequence++) send(log, sequence);
   Log.partsOf(log).epochs.assign(3, 0);
   log.updateHighWatermark(60);
-  log.upkeep.advanceStartOffset(13);
+  log.maintenance.advanceStartOffset(13);
   assert.equal(manager.move(T0, '/b'), ErrorCode.NONE);
   assert.equal(manager.directories()[1]!.futures[0]!.lag, 60 - 13);
   let sequence = 60;
@@ -162,7 +162,7 @@ test('a move continues after a truncation, and after the start offset advances b
   for (let turn = 0; turn < 5; turn++) await pass(world);
   log.truncateTo(20);
   appendEach(log, ['other 20', 'other 21', 'other 22'], {});
-  log.upkeep.advanceStartOffset(21);
+  log.maintenance.advanceStartOffset(21);
   const bytes = readAll(log, 21);
   for (let turn = 0; manager.get(T0) === log; turn++) {
     assert.ok(turn < 10_000);
@@ -292,7 +292,7 @@ for (const [what, startOffset, endOffset] of [
       );
     }
     log.truncateTo(endOffset);
-    log.upkeep.advanceStartOffset(startOffset);
+    log.maintenance.advanceStartOffset(startOffset);
     const stateOf = (each: Log) => [each.startOffset, each.endOffset, readAll(each, startOffset)];
     const [state, epochs] = [stateOf(log), [...log.epochs.entries]];
     world.manager.move(T0, '/b');

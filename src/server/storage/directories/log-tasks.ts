@@ -82,14 +82,16 @@ export function startLogTasks(
     }
   };
   const applyRetention = async (directory: LogDirectory): Promise<void> => {
-    await eachLog(directory.logs.values(), (log) => log.upkeep.applyRetentionInSlices(retentionClock.now()));
+    await eachLog(directory.logs.values(), (log) => log.maintenance.applyRetentionInSlices(retentionClock.now()));
     if (directory.unopened.size === 0) return;
     await openerOf(directory).checkAll();
     const nowMs = retentionClock.now();
     for (const unopened of [...directory.unopened.values()].filter((each) => isRetentionDue(each, nowMs))) {
       await openerOf(directory).open(unopened);
       if (stopped) return;
-      await directory.logs.get(partitionName(unopened.topic, unopened.partition))?.upkeep.applyRetentionInSlices(nowMs);
+      await directory.logs
+        .get(partitionName(unopened.topic, unopened.partition))
+        ?.maintenance.applyRetentionInSlices(nowMs);
     }
   };
   const tasks: Readonly<Record<keyof TaskPeriods, (directory: LogDirectory) => Promise<unknown>>> = {

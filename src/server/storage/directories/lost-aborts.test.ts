@@ -34,7 +34,7 @@ for (const [after, lost] of [
       const first = await open(path);
       const log = first.getOrCreate(T0, 'ckhF3xLEQsqTd6aJf9KTaQ', CONFIG);
       abort(log);
-      log.upkeep.roll();
+      log.maintenance.roll();
       abort(log);
       await first.close();
       for (const name of readdirSync(path, { recursive: true, encoding: 'utf8' }))

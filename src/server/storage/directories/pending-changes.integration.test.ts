@@ -152,11 +152,11 @@ test('a deferred file operation survives a long shortage of file descriptors, an
 test('a start offset is not durable while its checkpoint is pending', async () => {
   const { log, calls, pass } = await startWithLog();
   calls.durationMs = ({ kind }) => (kind === 'replace' ? 5000 : 0);
-  log.upkeep.advanceStartOffset(1);
+  log.maintenance.advanceStartOffset(1);
   log.truncateTo(2);
   appendEach(log, ['d']);
   let isDurable = false;
-  void log.upkeep.persistStartOffset().then((result) => (isDurable = result));
+  void log.maintenance.persistStartOffset().then((result) => (isDurable = result));
   await pass(1000);
   assert.equal(isDurable, false);
   await pass(10_000);
@@ -165,7 +165,7 @@ test('a start offset is not durable while its checkpoint is pending', async () =
 
 test('saving truncated records issues all writes before any fsync', async () => {
   const { log, calls } = await startWithLog();
-  log.upkeep.roll();
+  log.maintenance.roll();
   appendEach(log, ['d']);
   const kinds: string[] = [];
   calls.durationMs = (call) => {
@@ -209,7 +209,7 @@ for (const [remedy, stuckPath] of [
     calls.durationMs = () => 50;
     disk.capacityBytes = disk.usedBytes;
     manager.fileSystem.replaceFile(stuckPath, Buffer.alloc(3 * 2 ** 20));
-    log.upkeep.roll();
+    log.maintenance.roll();
     appendEach(log, ['d']);
     log.flush().catch(() => undefined);
     await pass(1.5 * HANG_MS);
@@ -284,7 +284,7 @@ test('the metadata log and retention are not blocked by a file operation that is
   const log = manager.getOrCreate(T0, TOPIC_ID, CONFIG);
   for (let segment = 0; segment < 4; segment++) {
     appendEach(log, new Array(2).fill('x'.repeat(900_000)));
-    log.upkeep.roll();
+    log.maintenance.roll();
   }
   fileSystem.makeDirectory('/a/__cluster_metadata-0');
   await pass(1000);
@@ -295,7 +295,7 @@ test('the metadata log and retention are not blocked by a file operation that is
   assert.ok(log.writer?.isStalled);
   fileSystem.open('/a/__cluster_metadata-0/file').close();
   assert.ok(disk.find('/a/__cluster_metadata-0/file'));
-  log.upkeep.advanceStartOffset(6);
+  log.maintenance.advanceStartOffset(6);
   await pass(40_000);
   assert.deepEqual([fileSystem.pendingChanges?.('/a'), log.offline], [undefined, false]);
   disk.kill();
@@ -314,8 +314,8 @@ for (const [code, online] of [
     const other = manager.getOrCreate(U0, TOPIC_ID, CONFIG);
     calls.durationMs = () => 50;
     disk.failBelow('/a/t-0/00000000000000000003.log', code);
-    log.upkeep.roll();
-    other.upkeep.roll();
+    log.maintenance.roll();
+    other.maintenance.roll();
     const flushed = assert.rejects(log.flush());
     await Promise.all([flushed, pass(5000)]);
     assert.deepEqual([manager.onlineDirectories, log.offline, other.offline], [online, true, code !== 'EACCES']);
@@ -328,7 +328,7 @@ test('the other logs continue after a deferred file operation has failed, and th
   manager.move(U0, '/a');
   const other = manager.getOrCreate(U0, TOPIC_ID, CONFIG);
   failLater(calls, (call) => call.kind === 'create' && call.path.startsWith('/a/t-0/'));
-  log.upkeep.roll();
+  log.maintenance.roll();
   const staged = [log, other].map((each) => stage(each, 'd'));
   await pass(5000);
   assert.deepEqual(await Promise.all(staged), [false, true]);

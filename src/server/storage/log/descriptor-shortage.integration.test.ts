@@ -61,7 +61,7 @@ test('creating, appending to, rolling, flushing and compacting a log all recover
       await repeat(() =>
         assert.ok(log.appender.appendAsLeader(batchOf(value), { leaderEpoch: 0, origin: 'client' }).ok),
       );
-      await repeat(() => log.upkeep.roll());
+      await repeat(() => log.maintenance.roll());
       await finish(() => log.flush());
     }
     const engine = () => new InlineEngine(dependencies);
@@ -82,7 +82,7 @@ test('when file descriptors are exhausted, a truncation is rejected before it ch
   const log = newLog('/t-0', {}, dependencies);
   for (const leaderEpoch of [0, 1]) {
     assert.ok(log.appender.appendAsLeader(batchOf('a'), { leaderEpoch, origin: 'client' }).ok);
-    log.upkeep.roll();
+    log.maintenance.roll();
   }
   state.isShort = true;
   assert.throws(() => log.truncateTo(1), { code: 'EMFILE' });
@@ -107,7 +107,7 @@ for (const [name, truncate, endOffset] of [
       const log = newLog('/t-0', {}, dependencies);
       for (let offset = 0; offset < 4; offset++) {
         assert.ok(log.appender.appendAsLeader(batchOf('a'), { leaderEpoch: offset, origin: 'client' }).ok);
-        if (offset > 0) log.upkeep.roll();
+        if (offset > 0) log.maintenance.roll();
       }
       Object.assign(state, { calls: 0, firstFailure: failure });
       const append = () => log.appender.appendAsLeader(batchOf('b'), { leaderEpoch: 5, origin: 'client' }).ok;
@@ -181,7 +181,7 @@ test('records, leader epochs and producer state stay consistent after a kill whi
       const first = await start(disk);
       for (let at = 0; at < 6; at++) {
         append(first.log, at);
-        if (at % 2 === 1) first.log.upkeep.roll();
+        if (at % 2 === 1) first.log.maintenance.roll();
       }
       first.log.updateHighWatermark(3);
       await first.finish(() => first.log.flush());

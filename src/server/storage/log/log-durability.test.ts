@@ -44,7 +44,7 @@ describe('a flush', () => {
       [() => coordinate(log), ['0.log', 'leader-epoch-checkpoint.async.tmp', 't-0']],
       [() => abort(0), ['0.txnindex', '0.log', 't-0']],
       [() => abort(1), ['0.txnindex', '0.log']],
-      [() => coordinate(log) && log.upkeep.roll(), ['0.index', '0.timeindex', '0.log', '6.snapshot', 't-0']],
+      [() => coordinate(log) && log.maintenance.roll(), ['0.index', '0.timeindex', '0.log', '6.snapshot', 't-0']],
       [() => log.setTopicId(TOPIC_ID), ['partition.metadata', 't-0']],
       [() => log.marks.add('queue'), ['t-0']],
       [() => log.marks.add('queue'), []],
@@ -93,7 +93,7 @@ describe('a flush', () => {
     assert.deepEqual(progress(), [1, 0, true]);
     await run(5);
     assert.deepEqual(progress(), [1, 5, false]);
-    log.upkeep.roll();
+    log.maintenance.roll();
     coordinate(log);
     assert.deepEqual(progress(), [1, 5, false]);
   });
@@ -162,9 +162,9 @@ describe('a flush', () => {
   });
 
   test('fails until a changed start offset is checkpointed', async () => {
-    for (const change of [(log) => log.upkeep.advanceStartOffset(1), (log) => log.truncateTo(1)]) {
+    for (const change of [(log) => log.maintenance.advanceStartOffset(1), (log) => log.truncateTo(1)]) {
       const { log, finish } = filledLog(2);
-      assert.equal(await log.upkeep.persistStartOffset(), false);
+      assert.equal(await log.maintenance.persistStartOffset(), false);
       const results = [false, true];
       Log.partsOf(log).listeners.writeStartOffset = async () => results.shift();
       await finish(log.flush());
@@ -173,7 +173,7 @@ describe('a flush', () => {
       await finish(log.flush());
       assert.deepEqual(results, []);
       results.push(true);
-      assert.equal(await log.upkeep.persistStartOffset(), true);
+      assert.equal(await log.maintenance.persistStartOffset(), true);
     }
   });
 });
@@ -293,7 +293,7 @@ describe('a producer snapshot from which recovery resumes', () => {
     assert.deepEqual([toRescan(recovered), recovered.recoveryPoint], [1, 4]);
     assert.equal(produce(recovered, data()).duplicate, true);
     assert.equal((await recovered.reader.maxTimestampOffset()).offset, 2);
-    recovered.upkeep.roll();
+    recovered.maintenance.roll();
     assert.equal(toRescan(recovered), 0);
   });
 
@@ -381,7 +381,7 @@ test('neither a flush retry nor a delayed deletion keeps the process alive or ou
   const { log, clock, faults, run, takeIo } = filledLog(5, { flushMessages: 5 });
   const after = context.mock.method(clock, 'after');
   faults.set('create leader-epoch-checkpoint.async.tmp', 'ENOSPC');
-  log.upkeep.applyRetention(Infinity, 4);
+  log.maintenance.applyRetention(Infinity, 4);
   await run();
   assert.deepEqual(
     after.mock.calls.map((call) => call.arguments[2]),
@@ -411,7 +411,7 @@ test('no operation leaks a file descriptor', async () => {
 test('a log that ends below its recovery point can roll and close without checkpoint files', async () => {
   const { reopen, finish } = filledLog(1);
   const log = await reopen({ recoveryPoint: 5 });
-  log.upkeep.roll();
+  log.maintenance.roll();
   await finish(log.close());
   assert.deepEqual(baseOffsets(log), [0, 1]);
 });
@@ -439,7 +439,7 @@ test('a truncation that waits for file descriptors blocks appends, and a later I
   await run(200);
   assert.match(produce(log).message, /waiting for file descriptors/);
   faults.set('sync t-0', 'EIO');
-  assert.throws(() => log.upkeep.roll(), { code: 'EIO' });
+  assert.throws(() => log.maintenance.roll(), { code: 'EIO' });
   assert.ok(log.offline);
   await run(200);
   assert.equal(Log.partsOf(log).listeners.onFailure.mock.callCount(), 1);
@@ -455,7 +455,7 @@ test('a flush that starts during another one waits for it, even if it has nothin
   assert.equal(await stateOf(second), 'pending');
   log.setConfig({ ...log.config, syncsBeforeRoll: true });
   disk.fault = (operation) => (operation === 'sync' ? { code: 'EIO' } : undefined);
-  assert.throws(() => log.upkeep.roll(), { code: 'EIO' }, 'a roll does not rely on the running fsync either');
+  assert.throws(() => log.maintenance.roll(), { code: 'EIO' }, 'a roll does not rely on the running fsync either');
 });
 
 test('a log can begin at any offset without a topic id, and flush.messages=0 requires no flush', async () => {

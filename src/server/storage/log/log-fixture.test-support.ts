@@ -126,7 +126,7 @@ export function errorOf(outcome: { ok: true } | { ok: false; errorCode: ErrorCod
 }
 
 export function baseOffsets(log: Log): number[] {
-  return log.upkeep.segmentSummaries().map(({ baseOffset }) => baseOffset);
+  return log.maintenance.segmentSummaries().map(({ baseOffset }) => baseOffset);
 }
 
 /** The state of a promise once the current microtasks have run. */

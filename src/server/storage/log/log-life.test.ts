@@ -153,12 +153,12 @@ test('retention by time deletes old records, and none above the high watermark',
     }
     const segments = Log.partsOf(log).segments.all.length;
     log.updateHighWatermark(4);
-    assert.equal(log.upkeep.applyRetention(FIRST_TIMESTAMP + HOUR), 0);
-    assert.ok(log.upkeep.applyRetention(FIRST_TIMESTAMP + 2 * HOUR) > 0);
+    assert.equal(log.maintenance.applyRetention(FIRST_TIMESTAMP + HOUR), 0);
+    assert.ok(log.maintenance.applyRetention(FIRST_TIMESTAMP + 2 * HOUR) > 0);
     assert.ok(log.startOffset > 0 && log.startOffset <= 4);
     assert.ok(Log.partsOf(log).segments.all.length < segments);
     log.updateHighWatermark(10);
-    log.upkeep.applyRetention(FIRST_TIMESTAMP + 2 * HOUR);
+    log.maintenance.applyRetention(FIRST_TIMESTAMP + 2 * HOUR);
     assert.equal(log.startOffset, 10, 'the active segment is rolled and deleted, too');
     assert.equal(Log.partsOf(log).segments.all.length, 1);
     assert.ok(readdirSync(directory).some((name) => name.endsWith('.deleted')));
@@ -186,9 +186,9 @@ test('retention by size keeps at least the configured bytes', async () => {
       log,
       Array.from({ length: 40 }, () => 'x'.repeat(50)),
     );
-    assert.ok(log.upkeep.applyRetention(FIRST_TIMESTAMP) > 0);
+    assert.ok(log.maintenance.applyRetention(FIRST_TIMESTAMP) > 0);
     assert.ok(log.size >= 1000 && log.size < 1300, `${log.size} bytes`);
-    assert.equal(log.upkeep.applyRetention(FIRST_TIMESTAMP), 0);
+    assert.equal(log.maintenance.applyRetention(FIRST_TIMESTAMP), 0);
     await log.close();
   });
 });
@@ -201,9 +201,9 @@ test('without the delete policy, retention deletes only records below the log st
       log,
       Array.from({ length: 10 }, () => 'x'.repeat(50)),
     );
-    assert.equal(log.upkeep.applyRetention(FIRST_TIMESTAMP + 100 * HOUR), 0);
-    assert.equal(log.upkeep.advanceStartOffset(5), ErrorCode.NONE);
-    assert.ok(log.upkeep.applyRetention(FIRST_TIMESTAMP) > 0);
+    assert.equal(log.maintenance.applyRetention(FIRST_TIMESTAMP + 100 * HOUR), 0);
+    assert.equal(log.maintenance.advanceStartOffset(5), ErrorCode.NONE);
+    assert.ok(log.maintenance.applyRetention(FIRST_TIMESTAMP) > 0);
     assert.ok(Log.partsOf(log).segments.firstOffset <= 5);
     assert.equal(log.startOffset, 5);
     await log.close();
@@ -228,8 +228,8 @@ test('retention stops at the lowest offset that delayed delivery or a restore st
       ['restore', 3, 3],
       ['restore', 9, 7],
     ] as const) {
-      log.upkeep.retainFrom(hold, offset);
-      log.upkeep.applyRetention(FIRST_TIMESTAMP + HOUR);
+      log.maintenance.retainFrom(hold, offset);
+      log.maintenance.applyRetention(FIRST_TIMESTAMP + HOUR);
       assert.equal(log.startOffset, start);
     }
     await log.close();
@@ -241,9 +241,9 @@ test('the start offset can advance to the high watermark and hides records immed
     const log = newLog(directory);
     appendEach(log, ['a', 'b', 'c', 'd']);
     log.updateHighWatermark(3);
-    assert.equal(log.upkeep.advanceStartOffset(4), ErrorCode.OFFSET_OUT_OF_RANGE);
-    assert.equal(log.upkeep.advanceStartOffset(2), ErrorCode.NONE);
-    assert.equal(log.upkeep.advanceStartOffset(1), ErrorCode.NONE);
+    assert.equal(log.maintenance.advanceStartOffset(4), ErrorCode.OFFSET_OUT_OF_RANGE);
+    assert.equal(log.maintenance.advanceStartOffset(2), ErrorCode.NONE);
+    assert.equal(log.maintenance.advanceStartOffset(1), ErrorCode.NONE);
     assert.equal(log.startOffset, 2);
     const outcome = log.reader.read(1, { maxBytes: 10, minOneBatch: true, upTo: 4 });
     assert.equal(outcome.ok ? 0 : outcome.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
@@ -333,7 +333,7 @@ test('records are found by timestamp across segments, even if they are out of or
     const newest = timestamps.indexOf(Math.max(...timestamps));
     assert.equal((await log.reader.maxTimestampOffset())?.offset, newest);
     assert.equal(await log.reader.offsetForTimestamp(1400, 5), undefined, 'beyond what is visible');
-    log.upkeep.advanceStartOffset(30);
+    log.maintenance.advanceStartOffset(30);
     assert.equal((await log.reader.offsetForTimestamp(0, 60))?.offset, 30);
     await log.close();
   });
@@ -373,7 +373,7 @@ test('leader epochs give the offset to which a diverged replica must truncate', 
     assert.deepEqual(log.endOffsetForEpoch(8), { epoch: -1, endOffset: -1 });
     assert.deepEqual(log.endOffsetForEpoch(-1), { epoch: -1, endOffset: -1 });
     assert.equal(log.epochs.epochOf(3), 4);
-    log.upkeep.advanceStartOffset(3);
+    log.maintenance.advanceStartOffset(3);
     assert.deepEqual(log.endOffsetForEpoch(2), { epoch: 2, endOffset: 3 });
     Log.partsOf(log).epochs.assign(9, 5);
     Log.partsOf(log).epochs.assign(9, 6);

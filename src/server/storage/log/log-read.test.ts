@@ -172,7 +172,7 @@ test('a slow reader can read a deleted segment until it releases it', async () =
     const first = readAll(log, 0, 1);
     const outcome = log.reader.read(0, { maxBytes: 10, minOneBatch: true, upTo: 20 });
     assert.ok(outcome.ok && outcome.region !== undefined);
-    assert.ok(log.upkeep.applyRetention(Date.now()) > 1);
+    assert.ok(log.maintenance.applyRetention(Date.now()) > 1);
     await new Promise((resolve) => setTimeout(resolve, 20));
     const bytes = Buffer.alloc(outcome.region.length);
     assert.equal(outcome.region.file.readSync(bytes, outcome.region.position), bytes.length);
@@ -235,7 +235,7 @@ test('a read lists the aborted transactions of its batches, even if their marker
     [marker({ id: 3, committed: true }), marker({ id: 4 })],
     [plain()],
   ]) {
-    log.upkeep.roll();
+    log.maintenance.roll();
     for (const records of segment) coordinate(log, records);
   }
   const idsOf = (aborted) => aborted.map(({ producerId }) => producerId).join();
@@ -270,7 +270,7 @@ for (const [damage, apply, report] of [
     assert.ok(fixture.messages[0].remedy);
     await assert.rejects(log.reader.offsetForTimestamp(0, 6), CorruptRecords);
     assert.ok(read(log, 4).ok);
-    assert.equal(log.upkeep.applyRetention(Infinity), 2);
+    assert.equal(log.maintenance.applyRetention(Infinity), 2);
   });
 }
 
@@ -296,7 +296,7 @@ test('a segment can be deleted at any step of an asynchronous read, without an e
     (log) => log.reader.warm(0),
     (log) => log.reader.offsetForTimestamp(0, 9),
     (log) => log.reader.maxTimestampOffset(),
-    (log) => log.upkeep.closedSegment(0),
+    (log) => log.maintenance.closedSegment(0),
   ]) {
     for (let steps = 0, isDone = false; !isDone; steps++) {
       const { reopen, messages } = filledLog(5);
@@ -324,7 +324,7 @@ test('a read skips a gap between segments, and reports it as data loss unless co
     const log = await reopen({ ...options, config: { ...first.config, ...config } });
     assert.deepEqual([read(log, 4, { upTo: 8 }).bytes, read(log, 4).startOffset], [0, 8]);
     assert.deepEqual(log.reader.lostRecords, isLost ? [{ endOffset: 8, wereLast: false }] : []);
-    log.upkeep.advanceStartOffset(8);
+    log.maintenance.advanceStartOffset(8);
     assert.deepEqual(log.reader.lostRecords, []);
   }
 });
@@ -342,7 +342,7 @@ test('a read returns no part of a batch that crosses its limit, and reads nothin
   const { log: first, reopen } = logFixture();
   coordinate(first, data({ count: 3 }));
   const log = await reopen();
-  log.upkeep.advanceStartOffset(1);
+  log.maintenance.advanceStartOffset(1);
   assert.deepEqual([log.reader.warm(0), log.reader.warm(3)], [undefined, undefined]);
   const { bytes, tooLarge, availableBytes } = read(log, 1, { upTo: 2 });
   assert.deepEqual([bytes, tooLarge, availableBytes], [0, false, undefined]);

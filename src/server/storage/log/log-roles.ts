@@ -14,8 +14,8 @@ export interface ReadableLog
 
 /** The view of a follower, which replicates the leader's log. */
 export type FollowerLog = ReadableLog &
-  Pick<Log, 'appender' | 'upkeep' | 'updateHighWatermark' | 'truncateTo' | 'truncateFullyAndStartAt'>;
+  Pick<Log, 'appender' | 'maintenance' | 'updateHighWatermark' | 'truncateTo' | 'truncateFullyAndStartAt'>;
 
 /** The view for copying closed segments elsewhere and deleting the oldest ones. */
 export type ArchivedLog = ReadableLog &
-  Pick<Log, 'upkeep' | 'epochs' | 'truncations' | 'flush' | 'isAttached' | 'dropAssumedTier'>;
+  Pick<Log, 'maintenance' | 'epochs' | 'truncations' | 'flush' | 'isAttached' | 'dropAssumedTier'>;

@@ -1,6 +1,6 @@
 /**
  * The segments of a log, sorted by base offset. The last one is active: it receives the appends. Creates segment files
- * and deletes them; `Log`, `LogWrites` and `LogUpkeep` decide when.
+ * and deletes them; `Log`, `LogWrites` and `LogMaintenance` decide when.
  */
 import { assert } from '../../../common/base/assert.ts';
 import type { Clock } from '../../../common/base/clock.ts';

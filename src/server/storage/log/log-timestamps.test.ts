@@ -70,7 +70,7 @@ describe('batches without a maximum timestamp', () => {
   function fill(directory: string): Log {
     const log = newLog(directory, CONFIG);
     for (const [index, timestamp] of timestamps.entries()) {
-      if (index === 10) log.upkeep.roll();
+      if (index === 10) log.maintenance.roll();
       followWithoutMax(log, timestamp);
     }
     return log;
@@ -108,8 +108,8 @@ describe('batches without a maximum timestamp', () => {
       utimesSync(first!.replace('.timeindex', '.log'), written, written);
       const log = await reopen(directory, true);
       log.updateHighWatermark(log.endOffset);
-      assert.equal(log.upkeep.applyRetention(timestamps[4]! + 999), 0);
-      assert.equal(log.upkeep.applyRetention(timestamps[4]! + 1001), 1);
+      assert.equal(log.maintenance.applyRetention(timestamps[4]! + 999), 0);
+      assert.equal(log.maintenance.applyRetention(timestamps[4]! + 1001), 1);
       await log.close();
     }));
 
@@ -118,7 +118,7 @@ describe('batches without a maximum timestamp', () => {
       const clock = new JumpingClock();
       const log = newLog(directory, { ...CONFIG, compactPolicy: true }, testDependencies({ clock }));
       for (const timestamp of timestamps) followWithoutMax(log, timestamp);
-      log.upkeep.roll();
+      log.maintenance.roll();
       log.updateHighWatermark(log.endOffset);
       assert.equal((await compactOnce(log, clock))?.recordsKept, 1);
       const last = { offset: 19, timestamp: timestamps[19], leaderEpoch: 0 };
@@ -162,7 +162,7 @@ describe('timestamps beyond 2^53', () => {
         [-(2n ** 62n) - 1n, 'd'],
         [FIRST_TIMESTAMP + 3, 'e'],
       ]);
-      log.upkeep.roll();
+      log.maintenance.roll();
       log.updateHighWatermark(log.endOffset);
       await compactOnce(log, clock);
       const bytes = readAll(log, 0);

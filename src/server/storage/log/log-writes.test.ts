@@ -207,7 +207,7 @@ test('a log with deferred or threaded writes has the same outcomes and content a
       if (choice < 8) clock.endTurn();
       if (choice > 70) clock.advance(1);
       for (const log of [atOnce, later]) {
-        if (choice === 8) log.upkeep.roll();
+        if (choice === 8) log.maintenance.roll();
         if (choice === 9) log.truncateTo(end);
         if (choice === 10) log.writes.beginEpoch(log.epochs.latest + 1);
       }

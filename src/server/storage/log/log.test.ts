@@ -109,7 +109,7 @@ test('everything appended before a flush is durable after it, even if a segment 
       const flushed = log.flush();
       // The sync began in the next turn of the event loop and waits for the disk.
       await new Promise((resolve) => setImmediate(resolve));
-      log.upkeep.roll();
+      log.maintenance.roll();
       appendEach(log, ['c']);
       await flushed;
       assert.ok(log.recoveryPoint >= endOffset, `${log.recoveryPoint} of ${endOffset}`);
@@ -242,7 +242,7 @@ describe('appends', () => {
     assert.equal(stableAt(0), 0);
     coordinate(log, marker({ id: 1 }));
     assert.equal(stableAt(3), 1);
-    log.upkeep.advanceStartOffset(2);
+    log.maintenance.advanceStartOffset(2);
     assert.deepEqual([3, 4].map(stableAt), [2, 4]);
   });
 });
@@ -324,8 +324,8 @@ test('truncating to the log end offset removes only an empty epoch, and truncati
   const { log } = filledLog(9);
   log.writes.beginEpoch(1);
   assert.deepEqual([log.truncateTo(9), log.epochs.latest], [false, 0]);
-  log.upkeep.applyRetention(Infinity, 4);
-  log.upkeep.advanceStartOffset(6);
+  log.maintenance.applyRetention(Infinity, 4);
+  log.maintenance.advanceStartOffset(6);
   for (const offset of [5, 4, 2]) {
     log.truncateTo(offset);
     assert.deepEqual([log.startOffset, log.localStartOffset, log.endOffset], [offset, offset, offset]);

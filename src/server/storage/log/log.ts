@@ -1,7 +1,7 @@
 /**
  * The log of one partition, the counterpart of Kafka's UnifiedLog: record batches stored by offset in segments. This
  * class exposes the offsets and config, and handles truncation and closing. `reader`, `appender`, `producers` and
- * `upkeep` do the rest. An append may be written later (`writes`), and offsets, reads and flushes see only written
+ * `maintenance` do the rest. An append may be written later (`writes`), and offsets, reads and flushes see only written
  * records. Only operations that wait for the disk return a promise. The log knows nothing about replicas, groups or
  * requests.
  */
@@ -18,11 +18,11 @@ import { ATTACHED_EPOCH, type EpochEnd, type LeaderEpochs } from './leader-epoch
 import { LogAppender } from './log-appender.ts';
 import { keepingAssumedTier, type LogConfig } from './log-config.ts';
 import { isTransient } from './log-health.ts';
+import { advanceStart, LogMaintenance } from './log-maintenance.ts';
 import { LogProducers } from './log-producers.ts';
 import { LogReader } from './log-reader.ts';
 import type { LogSpace } from './log-space.ts';
 import type { LogState } from './log-state.ts';
-import { advanceStart, LogUpkeep } from './log-upkeep.ts';
 import type { PendingWrites } from './log-writes.ts';
 import { skipTieredRecords, type TierStart } from './tier-start.ts';
 import { WriteBackpressure } from './write-backpressure.ts';
@@ -39,7 +39,7 @@ export class Log {
   readonly reader: LogReader;
   readonly appender: LogAppender;
   readonly producers: LogProducers;
-  readonly upkeep: LogUpkeep;
+  readonly maintenance: LogMaintenance;
   readonly writes: PendingWrites;
   readonly backpressure: WriteBackpressure;
   readonly space: LogSpace;
@@ -56,7 +56,7 @@ export class Log {
     this.reader = new LogReader(parts);
     this.producers = new LogProducers(parts);
     this.appender = new LogAppender(parts, this.producers);
-    this.upkeep = new LogUpkeep(parts);
+    this.maintenance = new LogMaintenance(parts);
     this.writes = parts.writes;
     this.backpressure = new WriteBackpressure(parts);
     this.space = parts.space;

@@ -4,11 +4,11 @@ import type { DirectoryWriter } from '../directories/directory-writer.ts';
 import { MAX_ROUND_BYTES } from '../directories/write-backlog.ts';
 import { MAX_RELATIVE_OFFSET } from '../segment/offset-index.ts';
 import { type LogConfig, maxSegmentMs } from './log-config.ts';
+import type { MaintenanceParts } from './maintenance-jobs.ts';
 import type { SegmentGaps } from './segment-gaps.ts';
 import type { StagedWrites } from './staged-writes.ts';
-import type { UpkeepParts } from './upkeep-jobs.ts';
 
-export interface RollParts extends UpkeepParts {
+export interface RollParts extends MaintenanceParts {
   readonly config: LogConfig;
   readonly gaps: SegmentGaps;
   readonly staged: StagedWrites;

@@ -80,7 +80,7 @@ test('a roll writes the indexes and a producer snapshot before it creates the ne
   const { log, takeIo } = logFixture();
   appendEach(log, ['v']);
   takeIo();
-  log.upkeep.roll();
+  log.maintenance.roll();
   assert.match(takeIo('write', 'create').join(), /write 0.timeindex.*write 1.snapshot.*create 1.log/);
 });
 
@@ -100,7 +100,7 @@ for (const [name, config, prepare, synced] of [
     appendEach(fixture.log, ['a', 'b']);
     await prepare(fixture);
     fixture.takeIo();
-    fixture.log.upkeep.roll();
+    fixture.log.maintenance.roll();
     assert.deepEqual(fixture.takeIo('sync'), synced);
   });
 }
@@ -114,11 +114,11 @@ test('max.compaction.lag.ms limits the age of a segment only in a compacted topi
 test('a failed roll leaves no segment files, and a roll replaces stale ones', () => {
   const { log, faults, fileSystem, overwrite, messages } = filledLog(1);
   faults.set('create 1.index', 'EAGAIN');
-  assert.throws(() => log.upkeep.roll(), { code: 'EAGAIN' });
+  assert.throws(() => log.maintenance.roll(), { code: 'EAGAIN' });
   assert.equal(fileSystem.exists(pathOf('1.log')), false);
   faults.clear();
   overwrite('1.txnindex', 0, 1);
-  log.upkeep.roll();
+  log.maintenance.roll();
   assert.equal(fileSystem.exists(pathOf('1.txnindex')), false);
   assert.deepEqual(
     messages.map(({ file }) => file),
@@ -147,7 +147,7 @@ describe('gaps between segments', () => {
       [() => log.truncateTo(2), '0'],
     ]) {
       await change();
-      log.upkeep.roll();
+      log.maintenance.roll();
       assert.equal(markersOf(fileSystem), expected, String(change));
     }
   });
@@ -193,7 +193,7 @@ test("with LogAppendTime, every batch gets the broker's timestamp, which also dr
   coordinate(log);
   clock.advance(11);
   coordinate(log, Buffer.concat([plain(), plain()]));
-  log.upkeep.advanceStartOffset(2);
+  log.maintenance.advanceStartOffset(2);
   assert.deepEqual([baseOffsets(log), (await log.reader.maxTimestampOffset()).offset], [[0, 1], 2]);
 });
 
@@ -201,7 +201,7 @@ test('only the first roll of a compacted log has to write its gap marker', () =>
   const { log, takeIo } = logFixture({ compactPolicy: true });
   for (const [offset, synced] of [['sync t-0'], []].entries()) {
     replicate(log, ...at(offset));
-    log.upkeep.roll();
+    log.maintenance.roll();
     assert.deepEqual(takeIo('sync'), synced);
   }
 });

@@ -2,8 +2,8 @@ import { assert } from '../../../common/base/assert.ts';
 import type { JobResult } from '../../system/file-threads/write-thread.ts';
 import type { QueuedJob } from '../directories/directory-writer.ts';
 import { fullDiskError, type LogSpace } from './log-space.ts';
+import { indexJob } from './maintenance-jobs.ts';
 import type { RollParts, SegmentRoller } from './segment-roller.ts';
-import { indexJob } from './upkeep-jobs.ts';
 
 export interface ThreadParts extends RollParts {
   readonly space: LogSpace;

@@ -34,17 +34,17 @@ function withLog(run: (log: Log) => Promise<void> | void): Promise<void> {
 }
 
 function freeDisk(log: Log, upTo: number): void {
-  log.upkeep.markTiered(upTo);
-  log.upkeep.applyRetention(LATER);
+  log.maintenance.markTiered(upTo);
+  log.maintenance.applyRetention(LATER);
 }
 
 const startsOf = (log: Log) => [log.startOffset, log.localStartOffset];
 
 test('a tiered log deletes only uploaded segments, and rolls an expired active segment', () =>
   withLog((log) => {
-    assert.equal(log.upkeep.applyRetention(LATER), 0);
+    assert.equal(log.maintenance.applyRetention(LATER), 0);
     assert.deepEqual(
-      log.upkeep.segmentSummaries().map(({ baseOffset }) => baseOffset),
+      log.maintenance.segmentSummaries().map(({ baseOffset }) => baseOffset),
       [0, 2, 4, 6],
     );
     freeDisk(log, 3);
@@ -54,7 +54,7 @@ test('a tiered log deletes only uploaded segments, and rolls an expired active s
 
 test('the start offset stays below the local log if the checkpoint or the leader epochs are lost', () =>
   withLog(async (log) => {
-    log.upkeep.advanceStartOffset(1);
+    log.maintenance.advanceStartOffset(1);
     freeDisk(log, 4);
     await log.close();
     const reopen = async (startOffset: number | undefined) => {
@@ -91,7 +91,7 @@ test('a truncation below the local log does not move the start offset, and reset
     freeDisk(log, 4);
     log.updateHighWatermark(0);
     log.truncateTo(3);
-    assert.deepEqual([log.startOffset, log.upkeep.tieredTo], [0, 0]);
+    assert.deepEqual([log.startOffset, log.maintenance.tieredTo], [0, 0]);
   }));
 
 test('without tiered storage, the log starts at its first local segment', () =>
@@ -103,12 +103,12 @@ test('without tiered storage, the log starts at its first local segment', () =>
 
 test('a corrupt or truncated segment cannot be uploaded', () =>
   withLog(async (log) => {
-    const [first, second] = [(await log.upkeep.closedSegment(0))!, (await log.upkeep.closedSegment(2))!];
+    const [first, second] = [(await log.maintenance.closedSegment(0))!, (await log.maintenance.closedSegment(2))!];
     assert.deepEqual([second.nextOffset, second.epochs], [4, [{ epoch: 0, startOffset: 2 }]]);
     const bytes = readFileSync(first.path);
     bytes[bytes.length - 2]! ^= 1;
     writeFileSync(first.path, bytes);
-    await assert.rejects(log.upkeep.closedSegment(0), /corrupt batch/);
+    await assert.rejects(log.maintenance.closedSegment(0), /corrupt batch/);
     assert.ok(second.isUnchanged());
     log.updateHighWatermark(0);
     log.truncateTo(3);
@@ -122,7 +122,7 @@ test('a segment that is deleted while it is prepared for upload breaks no invari
     context.after(() => {
       AssertionError.onCreated = undefined;
     });
-    const prepared = log.upkeep.closedSegment(0);
+    const prepared = log.maintenance.closedSegment(0);
     freeDisk(log, 4);
     assert.equal(await prepared, undefined);
     assert.deepEqual(broken, []);
@@ -132,12 +132,12 @@ test('an uploaded segment with a future timestamp expires locally based on its m
   withLog((log) => {
     appendEach(log, ['future'], { timestamp: LATER + 1_000_000 });
     appendEach(log, ['h', 'i']);
-    log.upkeep.markTiered(8);
+    log.maintenance.markTiered(8);
     const path = `${log.directory}/${'6'.padStart(20, '0')}.log`;
     utimesSync(path, LATER / 1000, LATER / 1000);
-    log.upkeep.applyRetention(LATER);
+    log.maintenance.applyRetention(LATER);
     assert.deepEqual(startsOf(log), [0, 6]);
-    log.upkeep.applyRetention(LATER + 2);
+    log.maintenance.applyRetention(LATER + 2);
     assert.deepEqual(startsOf(log), [0, 8]);
   }));
 
@@ -150,12 +150,12 @@ test('local retention applies by size or by age, unless the policy keeps the seg
     [-1, 0, 0, { keepsSegments: true }],
   ]) {
     const { log } = filledLog(9, { policy, tier: { ...tier, localRetentionBytes, localRetentionMs } });
-    log.upkeep.markTiered(8);
-    log.upkeep.applyRetention(FIRST_TIMESTAMP + 8);
+    log.maintenance.markTiered(8);
+    log.maintenance.applyRetention(FIRST_TIMESTAMP + 8);
     assert.deepEqual([...startsOf(log), baseOffsets(log).at(-1)], [0, localStart, 8]);
-    log.upkeep.advanceStartOffset(8);
-    log.upkeep.applyRetention(0);
-    assert.deepEqual(log.upkeep.segmentSummaries(), [
+    log.maintenance.advanceStartOffset(8);
+    log.maintenance.applyRetention(0);
+    assert.deepEqual(log.maintenance.segmentSummaries(), [
       { baseOffset: 8, nextOffset: 9, sizeBytes: BATCH_BYTES, maxTimestamp: FIRST_TIMESTAMP + 8 },
     ]);
   }
@@ -171,7 +171,7 @@ test('on a full disk, an expired segment rolls only if it is large, the only one
     const { log, diskSpace } = logFixture({ tier, segmentBytes: 200_000 });
     for (const size of sizes) coordinate(log, plain(size * 1000));
     Object.assign(diskSpace, { isFull: true, reservedFor });
-    log.upkeep.applyRetention(LATER);
+    log.maintenance.applyRetention(LATER);
     assert.deepEqual(baseOffsets(log), expected);
   }
 });
@@ -193,7 +193,7 @@ test('retention and compaction are suspended until it is known whether the log h
     if (decision === undefined) log.dropAssumedTier();
     else log.setConfig({ ...untiered, ...decision });
     assert.deepEqual(
-      [log.config, log.startOffset, log.upkeep.tieredTo],
+      [log.config, log.startOffset, log.maintenance.tieredTo],
       [{ ...untiered, ...decision }, start, 4 - start],
     );
   }
@@ -227,15 +227,15 @@ test('a closed segment is uploaded with its own epochs and with intact indexes',
     const log = await reopen();
     const indexes = ['4.index', '4.timeindex'].map((name) => Buffer.from(fileSystem.readFile(pathOf(name))));
     overwrite(damaged, 12, 0xff);
-    const copy = await log.upkeep.closedSegment(4);
+    const copy = await log.maintenance.closedSegment(4);
     assert.deepEqual([copy.offsetIndex, copy.timeIndex], indexes);
     assert.deepEqual(
       [copy.nextOffset, copy.epochs, copy.lineage],
       [8, [{ epoch: 0, startOffset: 4 }], [{ epoch: 0, startOffset: 0 }]],
     );
-    for (const offset of [-1, 5, 8]) assert.equal(await log.upkeep.closedSegment(offset), undefined);
-    await assert.rejects(log.upkeep.closedSegment(4, AbortSignal.abort()), { name: 'AbortError' });
-    await assert.rejects(log.upkeep.closedSegment(4, undefined, { intactBytes: async () => 7 }), {
+    for (const offset of [-1, 5, 8]) assert.equal(await log.maintenance.closedSegment(offset), undefined);
+    await assert.rejects(log.maintenance.closedSegment(4, AbortSignal.abort()), { name: 'AbortError' });
+    await assert.rejects(log.maintenance.closedSegment(4, undefined, { intactBytes: async () => 7 }), {
       remedy: /to 7 bytes/,
     });
     log.truncateTo(8);

@@ -131,7 +131,7 @@ test('deleting a log drops the records of an in-flight write without waiting for
   produce(log);
   await run();
   log.abandon();
-  assert.throws(() => log.upkeep.roll(), { code: 'STORAGE_FAILED' });
+  assert.throws(() => log.maintenance.roll(), { code: 'STORAGE_FAILED' });
   assert.ok(log.writes.hasJob);
   await run(1);
   assert.deepEqual([log.endOffset, log.nextOffset, events], [0, 0, ['dropped']]);

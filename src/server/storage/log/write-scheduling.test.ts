@@ -117,7 +117,7 @@ describe('the writer thread', () => {
 
   for (const [name, act, endOffset] of [
     ['a synchronous append', (log) => appendEach(log, ['v']), 3],
-    ['a roll', (log) => log.upkeep.roll(), 2],
+    ['a roll', (log) => log.maintenance.roll(), 2],
     ['a truncation', (log) => log.truncateTo(1), 1],
     ['closing the log', (log) => void log.close(), 2],
   ]) {

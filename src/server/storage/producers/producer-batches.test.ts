@@ -41,7 +41,7 @@ for (const rolls of [false, true]) {
       const log = newLog(directory);
       for (let sequence = 0; sequence < BATCHES; sequence++) {
         for (const producerId of [7, 8]) send(log, producerId, sequence);
-        if (rolls) log.upkeep.roll();
+        if (rolls) log.maintenance.roll();
       }
       const again = await reopened(directory, log);
       for (const producerId of [7, 8]) {

@@ -60,7 +60,7 @@ export function simulatedLog(...segments: Buffer[][]) {
   const dependencies = testDependencies({ fileSystem, clock });
   const log = newLog(DIRECTORY, {}, dependencies);
   for (const [index, batches] of segments.entries()) {
-    if (index > 0) log.upkeep.roll();
+    if (index > 0) log.maintenance.roll();
     for (const bytes of batches) {
       setOffsetAndEpoch(bytes, 0, log.endOffset, 0);
       assert.ok(log.appender.appendAsFollower(bytes).ok);

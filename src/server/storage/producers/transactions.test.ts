@@ -90,10 +90,10 @@ test('an aborted transaction is returned for reads of each segment that it spans
     write(log, ['before']);
     for (const value of ['a', 'b', 'c']) {
       write(log, [value], { producerId: 1, transactional: true });
-      log.upkeep.roll();
+      log.maintenance.roll();
     }
     mark(log, { type: ControlType.ABORT, producerId: 1 });
-    log.upkeep.roll();
+    log.maintenance.roll();
     write(log, ['after']);
     const expected = [{ producerId: 1, firstOffset: 1, lastOffset: 4, lastStableOffset: 5 }];
     for (const from of [0, 1, 2, 3, 4])
@@ -144,11 +144,11 @@ test('a corrupt transaction index is rebuilt, even if the transaction began in a
       await withDirectory(async (directory) => {
         const log = newLog(directory);
         write(log, ['a'], { producerId: 1, transactional: true });
-        log.upkeep.roll();
+        log.maintenance.roll();
         write(log, ['b'], { producerId: 2, transactional: true });
         mark(log, { type: ControlType.ABORT, producerId: 1 });
         mark(log, { type: ControlType.ABORT, producerId: 2 });
-        log.upkeep.roll();
+        log.maintenance.roll();
         write(log, ['c']);
         await log.flush();
         const before = Log.partsOf(log).segments.abortedTransactions(0, log.endOffset);
@@ -178,9 +178,9 @@ test('truncation and deletion remove the entries of the transaction index', asyn
     assert.equal(log.lastStableOffset, 2);
     mark(log, { type: ControlType.COMMIT, producerId: 1 });
     assert.equal(Log.partsOf(log).segments.abortedTransactions(0, 4).length, 1, 'the second transaction was committed');
-    log.upkeep.roll();
-    log.upkeep.advanceStartOffset(4);
-    log.upkeep.applyRetention(FIRST_TIMESTAMP);
+    log.maintenance.roll();
+    log.maintenance.advanceStartOffset(4);
+    log.maintenance.applyRetention(FIRST_TIMESTAMP);
     assert.deepEqual(indexNames(log), []);
     assert.ok(existsSync(`${directory}/00000000000000000000.txnindex.deleted`));
     log.truncateFullyAndStartAt(100);
@@ -194,17 +194,17 @@ test('a transaction stays open when retention or DeleteRecords removes its recor
     await withDirectory(async (directory) => {
       let log = newLog(directory, { retentionBytes: 1 });
       write(log, ['a', 'b'], { producerId: 1, transactional: true });
-      log.upkeep.roll();
+      log.maintenance.roll();
       write(log, ['c'], { producerId: 2 });
       log.updateHighWatermark(2);
-      assert.equal(log.upkeep.applyRetention(FIRST_TIMESTAMP), 1);
+      assert.equal(log.maintenance.applyRetention(FIRST_TIMESTAMP), 1);
       assert.equal(log.startOffset, 2);
       log.updateHighWatermark(3);
       assert.equal(log.lastStableOffset, 2, 'the transaction is open');
       log.setConfig({ ...log.config, retentionBytes: -1 });
       write(log, ['d', 'e'], { producerId: 1, transactional: true });
       log.updateHighWatermark(5);
-      assert.equal(log.upkeep.advanceStartOffset(4), ErrorCode.NONE);
+      assert.equal(log.maintenance.advanceStartOffset(4), ErrorCode.NONE);
       log = await reopen(log, cleanShutdown);
       assert.equal(log.startOffset, 4);
       assert.equal(log.lastStableOffset, 4);
@@ -229,7 +229,7 @@ test('aborted transactions stay aborted if all indexes of a stopped log are remo
       const log = newLog(directory);
       for (const producerId of [1, 2]) {
         write(log, ['a'], { producerId, transactional: true });
-        log.upkeep.roll();
+        log.maintenance.roll();
         mark(log, { type: ControlType.ABORT, producerId });
       }
       const [aborted, names] = [Log.partsOf(log).segments.abortedTransactions(0, 4), indexNames(log)];
@@ -490,7 +490,7 @@ async function disturb(random: Random, log: Log, model: Model): Promise<Log> {
       return reopen(log, random.below(2) === 0);
     }
     case 3:
-      log.upkeep.roll();
+      log.maintenance.roll();
       return log;
     case 4:
       await log.flush();
@@ -513,14 +513,14 @@ function deleteRecords(random: Random, log: Log, model: Model): void {
   const bound = model.highWatermark ?? model.end;
   if (random.below(2) === 0) {
     const to = model.start + random.below(bound - model.start + 1);
-    assert.equal(log.upkeep.advanceStartOffset(to), ErrorCode.NONE);
+    assert.equal(log.maintenance.advanceStartOffset(to), ErrorCode.NONE);
     model.start = to;
     return;
   }
   const { config } = log;
   log.setConfig({ ...config, retentionBytes: random.below(log.size) });
   // Sometimes every record is too old.
-  log.upkeep.applyRetention(FIRST_TIMESTAMP + (random.below(3) === 0 ? 2 * config.retentionMs : 0));
+  log.maintenance.applyRetention(FIRST_TIMESTAMP + (random.below(3) === 0 ? 2 * config.retentionMs : 0));
   log.setConfig(config);
   assert.ok(log.startOffset >= model.start && log.startOffset <= bound);
   model.start = log.startOffset;

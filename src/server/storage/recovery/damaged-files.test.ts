@@ -34,7 +34,7 @@ async function createLog() {
     }
   };
   append();
-  log.upkeep.roll();
+  log.maintenance.roll();
   append();
   await parts.durability.flushWithSnapshot();
   const flushedBytes = parts.segments.active.size;

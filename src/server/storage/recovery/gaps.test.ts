@@ -74,7 +74,7 @@ test('recovery keeps the records after a truncation into a gap', async () => {
   const stored = new Stored();
   const log = stored.create([0, 9]);
   log.truncateTo(5);
-  log.upkeep.roll();
+  log.maintenance.roll();
   log.appender.appendAsFollower(batchAt(5));
   assert.deepEqual(offsetsOf(await stored.recover()), [0, 5]);
 });

@@ -72,7 +72,7 @@ async function openTier(directory: string) {
   const log = newLog(directory, { segmentBytes: 10_000, indexIntervalBytes: 500 });
   fill(log);
   const state = { isAway: false, isKnown: true, freeBytes: 2 ** 40, epoch: -1, corrupt: 0, rangeReads: 0 };
-  const closed = log.upkeep.segmentSummaries().slice(0, -1);
+  const closed = log.maintenance.segmentSummaries().slice(0, -1);
   const objects = closed.map(({ baseOffset }) => {
     const path = (suffix: string) => `${directory}/${String(baseOffset).padStart(20, '0')}.${suffix}`;
     const read = (suffix: string) => (existsSync(path(suffix)) ? readFileSync(path(suffix)) : Buffer.alloc(0));

@@ -84,7 +84,7 @@ test('writes to the active segment count as recent for one to two seconds', () =
   assert.deepEqual(recent(), [1, 2, 3]);
   clock.advance(1);
   assert.deepEqual(recent(), [3]);
-  log.upkeep.roll();
+  log.maintenance.roll();
   appendEach(log, ['v']);
   assert.deepEqual(recent(), []);
 });

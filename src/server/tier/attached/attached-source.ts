@@ -205,7 +205,7 @@ export class AttachedSource implements SegmentSource {
       "Advanced an attached partition's log start offset because the original topic deleted records",
       { topic, partition, startOffset },
     );
-    log.upkeep.advanceStartOffset(startOffset);
+    log.maintenance.advanceStartOffset(startOffset);
   }
 }
 

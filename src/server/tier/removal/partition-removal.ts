@@ -115,10 +115,10 @@ export class PartitionRemoval {
     if (!this.isCurrent) return;
     const { log } = this.#partition;
     const { deletePolicy, retentionMs, retentionBytes } = log.config;
-    if (!this.#isTiered || !deletePolicy || log.upkeep.retainedFrom === 0) return;
+    if (!this.#isTiered || !deletePolicy || log.maintenance.retainedFrom === 0) return;
     // Most logs are far below their size limit, and this check shows that without reading the catalog's files.
     const mayExceed = this.#catalog.totals().bytes + log.size > retentionBytes;
-    const keepFrom = Math.min(log.highWatermark, log.upkeep.retainedFrom);
+    const keepFrom = Math.min(log.highWatermark, log.maintenance.retainedFrom);
     const retention = { retentionMs, retentionBytes: mayExceed ? retentionBytes : -1, keepFrom };
     this.#advanceStart(retainedStart(this.#log(), retention, this.#context.clock.wallMs()), 'of retention');
   }
@@ -222,7 +222,7 @@ export class PartitionRemoval {
       localStartOffset: log.localStartOffset,
       lineage: { epochs: [...log.epochs.entries], logEndOffset: log.endOffset },
       remoteSegments: (from) => this.#catalog.segments(from),
-      localSegments: log.upkeep.segmentSummaries(),
+      localSegments: log.maintenance.segmentSummaries(),
       lostBeforeEpoch: this.#lostLog?.beforeEpoch,
     };
   }
@@ -231,7 +231,7 @@ export class PartitionRemoval {
     const { log, topic, partition } = this.#partition;
     if (offset <= log.startOffset) return;
     assert(this.isCurrent, 'only the current leader moves the start offset');
-    log.upkeep.advanceStartOffset(offset);
+    log.maintenance.advanceStartOffset(offset);
     this.#context.logger.info(
       `Incremented the log start offset of ${partitionName(topic, partition)} to ${log.startOffset} because ${reason}`,
     );
@@ -386,7 +386,8 @@ export class PartitionRemoval {
 
   async #findObstacle(startOffset: Offset): Promise<string | undefined> {
     const partition = this.#partition;
-    if (!(await partition.log.upkeep.persistStartOffset())) return 'its log start offset cannot be written to disk';
+    if (!(await partition.log.maintenance.persistStartOffset()))
+      return 'its log start offset cannot be written to disk';
     if (!this.isCurrent) return 'its leader has changed';
     const { followers, inSync } = partition.leadership!;
     const late = followers.find((each) => each.startOffset < startOffset && inSync.maximal.includes(each.brokerId));

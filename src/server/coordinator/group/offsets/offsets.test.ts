@@ -277,9 +277,9 @@ describe('transactional offsets', () => {
     appendMarker(broker, true);
     appendTransactional(broker, 8);
     appendMarker(broker, false);
-    broker.log.upkeep.roll();
+    broker.log.maintenance.roll();
     appendTransactional(broker, 9);
-    broker.log.upkeep.roll();
+    broker.log.maintenance.roll();
     const compaction = await broker.immediately(compactOnce(broker.log, broker.clock));
     assert.equal(compaction?.upTo, 5, 'only the first segment is below the open transaction');
     assert.equal(compaction.recordsKept, 3, 'one offset and two markers');

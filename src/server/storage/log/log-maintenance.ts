@@ -77,7 +77,7 @@ const LOCAL: RetentionRule = {
   },
 };
 
-export class LogUpkeep {
+export class LogMaintenance {
   readonly #log: LogState;
 
   constructor(log: LogState) {

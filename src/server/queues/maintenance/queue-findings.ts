@@ -110,7 +110,7 @@ function expiredBytesFrom({ source: { log } }: Ledger, offset: number, nowMs: nu
   if (!deletePolicy || tier !== undefined) return 0;
   let laterBytes = log.size;
   let bytes = 0;
-  for (const segment of log.upkeep.segmentSummaries()) {
+  for (const segment of log.maintenance.segmentSummaries()) {
     laterBytes -= segment.sizeBytes;
     if (segment.nextOffset <= offset) continue;
     const isTooOld = retentionMs >= 0 && nowMs - segment.maxTimestamp > retentionMs;

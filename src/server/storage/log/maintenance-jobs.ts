@@ -6,12 +6,12 @@ import type { QueuedJob } from '../directories/directory-writer.ts';
 import type { EntryFile } from '../segment/entry-file.ts';
 import type { DurableParts, LogDurability } from './log-durability.ts';
 
-export interface UpkeepParts extends DurableParts {
+export interface MaintenanceParts extends DurableParts {
   readonly durability: LogDurability;
 }
 
 /** Writes an index whose entries fill a block. Throws the I/O error. */
-export function indexJob({ segments }: UpkeepParts): QueuedJob | undefined {
+export function indexJob({ segments }: MaintenanceParts): QueuedJob | undefined {
   const { offsetIndex, timeIndex, transactionIndex } = segments.active;
   if (offsetIndex.file.isFlushDue) return flushJob(offsetIndex.file);
   if (timeIndex.file.isFlushDue) return flushJob(timeIndex.file);

@@ -16,7 +16,7 @@ async function findingsOf({
   const log = {
     size: 300,
     config: { retentionMs: -1, retentionBytes, deletePolicy: true },
-    upkeep: { segmentSummaries: () => [10, 20, 30].map((nextOffset) => ({ nextOffset, sizeBytes: 100 })) },
+    maintenance: { segmentSummaries: () => [10, 20, 30].map((nextOffset) => ({ nextOffset, sizeBytes: 100 })) },
   };
   const table = { startOffset: 15, count: () => 1, row: () => ({ timeMs: dueMs }) };
   const ledger = {

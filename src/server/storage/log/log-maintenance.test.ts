@@ -20,7 +20,7 @@ function agedLog(pendingChanges = () => undefined) {
   const log = newLog(DIRECTORY, { retentionMs: 10 * HOUR_MS }, dependencies);
   for (let hour = 0; hour < SEGMENTS; hour++) {
     appendEach(log, ['v'], { timestamp: NOW_MS - (SEGMENTS - hour) * HOUR_MS });
-    log.upkeep.roll();
+    log.maintenance.roll();
   }
   disk.fault = (operation) => void (operation === 'rename' && clock.advance(0.1));
   const count = (suffix) => fileSystem.list(DIRECTORY).filter(({ name }) => name.endsWith(suffix)).length;
@@ -30,7 +30,7 @@ function agedLog(pendingChanges = () => undefined) {
 test('retention deletes only a few segments in each turn of the event loop, and removes their snapshots', async () => {
   const { log, clock, count } = agedLog();
   let isDone = false;
-  void log.upkeep.applyRetentionInSlices(NOW_MS).then(() => {
+  void log.maintenance.applyRetentionInSlices(NOW_MS).then(() => {
     isDone = true;
   });
   for (let before = 0; !isDone; clock.endTurn()) {
@@ -46,7 +46,7 @@ test('retention waits for the pending renames of a slow disk, and stops if the l
   let isSlow = false;
   const { log, clock } = agedLog(() => (isSlow ? new Promise((resolve) => (finishRenames = resolve)) : undefined));
   isSlow = true;
-  const deleting = log.upkeep.applyRetentionInSlices(NOW_MS);
+  const deleting = log.maintenance.applyRetentionInSlices(NOW_MS);
   await setImmediate();
   clock.endTurn();
   await setImmediate();
@@ -66,10 +66,10 @@ test('retention deletes a segment exactly at its limit, and logs why', () => {
     [{ retentionBytes: BATCH_BYTES + 1 }, undefined, 'size retention', 1],
   ]) {
     const { log, messages } = filledLog(9, config);
-    assert.equal(log.upkeep.applyRetention(FIRST_TIMESTAMP + 10, upTo), count);
+    assert.equal(log.maintenance.applyRetention(FIRST_TIMESTAMP + 10, upTo), count);
     assert.deepEqual(messages, [{ message: 'Deleting segments', reason, count, upTo: 4 * count }]);
-    assert.deepEqual(log.upkeep.newestSegmentStarts(1), { count: 3 - count, starts: [8] });
-    assert.equal(log.upkeep.firstActiveTimestamp(), FIRST_TIMESTAMP + 8);
+    assert.deepEqual(log.maintenance.newestSegmentStarts(1), { count: 3 - count, starts: [8] });
+    assert.equal(log.maintenance.firstActiveTimestamp(), FIRST_TIMESTAMP + 8);
   }
 });
 
@@ -79,7 +79,7 @@ test('retention waits for compaction, and keeps the segment that the writer thre
   await run();
   for (const isRunning of [true, false]) {
     Log.partsOf(log).compaction.isRunning = isRunning;
-    assert.equal(log.upkeep.applyRetention(Infinity), isRunning ? 0 : 1);
+    assert.equal(log.maintenance.applyRetention(Infinity), isRunning ? 0 : 1);
   }
 });
 
@@ -89,8 +89,8 @@ test('deleted files are removed after file.delete.delay.ms, largest first, unles
       fileDeleteDelayMs: 10,
       policy: { retentionHolds: ['hold'] },
     });
-    log.upkeep.advanceStartOffset(8);
-    log.upkeep.applyRetention(0);
+    log.maintenance.advanceStartOffset(8);
+    log.maintenance.applyRetention(0);
     await run(9);
     if (isClosed) log.abandon();
     takeIo();
@@ -107,9 +107,9 @@ test('an I/O error during a deletion takes the log offline', async () => {
   for (const operation of ['rename 0.log', 'remove 0.log.deleted']) {
     const { log, run, faults, messages } = filledLog(5, { fileDeleteDelayMs: 0 });
     faults.set(operation, 'EIO');
-    log.upkeep.applyRetention(Infinity);
+    log.maintenance.applyRetention(Infinity);
     await run();
-    assert.equal(log.upkeep.advanceStartOffset(5), ErrorCode.KAFKA_STORAGE_ERROR);
+    assert.equal(log.maintenance.advanceStartOffset(5), ErrorCode.KAFKA_STORAGE_ERROR);
     await assert.rejects(log.close(), { code: 'STORAGE_FAILED', cause: log.failure });
     assert.equal(messages.filter(({ error }) => /EIO/.test(error)).length, 1);
   }
