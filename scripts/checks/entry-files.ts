@@ -76,7 +76,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     checks/clock-checks checks/findings checks/group-checks checks/incidents checks/queue-checks checks/tier-checks
     cluster/* field-filter/field-filter lag/lag-times lag/stuck-groups lag/unread-records record-text/input-record
     record-text/json-escapes record-text/json-line record-text/json-record views/group views/queue views/quotas
-    views/copy-throughput views/reassignment-progress
+    views/reassignment-throughput views/reassignment-progress
     views/transaction plans/* record-text/is-text search/*`,
   'server/metadata': `* quorums/check-metadata-log quorums/metadata-log quorums/migrating-quorum
     quorums/quorum-control-records quorums/quorum-state quorums/raft/ask-node quorums/raft/committed-image
@@ -85,7 +85,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     quorums/raft/stored-log quorums/raft/voters quorums/snapshot-file quorums/zookeeper/ensemble-health
     quorums/zookeeper/quorum-options quorums/zookeeper/zookeeper-quorum`,
   'server/mirror': `parts control/commands control/coordinator control/frames control/peers control/store
-    control/switch-notes copy/copier follow/following source/open-source`,
+    control/switch-notes fetch/mirror-fetcher-manager follow/following source/open-source`,
   'server/node': `check-start live-config node backups/own-transport http/broker-status http/http-address
     http/node-http http/routes identity/node-directories identity/node-settings identity/older-metadata`,
   'server/object-store': `object-store open-object-store operations store-url credentials/msk-hosts

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { RegistryError } from '../../src/server/registry/errors.ts';
-import { SchemaCopy } from '../../src/server/registry/store/schema-copy.ts';
+import { SchemaCache } from '../../src/server/registry/store/schema-cache.ts';
 import { drawLayout, formatLayout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { simulateSchemaRaces } from './schema-races.ts';
@@ -26,8 +26,8 @@ test('registrations through all brokers lose nothing and share no id while leade
 });
 
 test('the simulation detects an injected bug: a leader acts on a stale schema cache', async (context) => {
-  context.mock.method(SchemaCopy.prototype, 'isAtEndOf', () => true);
-  context.mock.method(SchemaCopy.prototype, 'catchUp', oneInTwo(SchemaCopy.prototype.catchUp));
+  context.mock.method(SchemaCache.prototype, 'isAtEndOf', () => true);
+  context.mock.method(SchemaCache.prototype, 'catchUp', oneInTwo(SchemaCache.prototype.catchUp));
   const layout = { ...PLAIN_LAYOUT, nodes: 'combined' } as const;
   await assert.rejects(async () => {
     for (let seed = 2; seed <= 2 * MAX_SEEDS_FOR_BUG; seed += 2) {
@@ -39,7 +39,7 @@ test('the simulation detects an injected bug: a leader acts on a stale schema ca
   }, /has two schemas|has lost version/);
 });
 
-function oneInTwo(catchUp: (this: SchemaCopy) => Promise<void>): (this: SchemaCopy) => Promise<void> {
+function oneInTwo(catchUp: (this: SchemaCache) => Promise<void>): (this: SchemaCache) => Promise<void> {
   let calls = 0;
   return function () {
     return calls++ % 2 === 0 ? catchUp.call(this) : Promise.resolve();

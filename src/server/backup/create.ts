@@ -3,7 +3,7 @@ import { listTopics } from '../../client/admin/topics.ts';
 import { isOutage, OUTAGE_REMEDY } from '../../client/cluster/silent-brokers.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { partitionName } from '../../common/base/units.ts';
-import { ClusterCopy } from './cluster-copy.ts';
+import { ClusterBackup } from './cluster-backup.ts';
 import { withUndoneCommits } from './cut/commits.ts';
 import { Cutter } from './cut/cut.ts';
 import { type Job, someOf } from './job.ts';
@@ -93,17 +93,17 @@ async function saveCluster(given: Job, options: CreateOptions) {
   const internalTopicIds = listed.filter(isInternal).map((topic) => topic.id);
   const [{ clusterId }, { incarnationIds }] = [cluster, options];
   const base = { id, clusterId, internalTopicIds, incarnationIds, groups: [], notes: [], ...NO_SETTINGS };
-  const copy = new ClusterCopy(job, options, { earlier, last }, (topics) =>
+  const backup = new ClusterBackup(job, options, { earlier, last }, (topics) =>
     writeManifest(store, UNFINISHED_NAME, { ...base, topics }),
   );
   try {
-    const manifest: Manifest = { ...base, ...settings, ...(await saveState(job, copy, last)), ...report() };
+    const manifest: Manifest = { ...base, ...settings, ...(await saveState(job, backup, last)), ...report() };
     await writeManifest(store, manifestName(id), manifest);
     await readManifest(store, manifestName(id));
     await store.remove(UNFINISHED_NAME);
-    return { manifest, copiedBytes: copy.copiedBytes };
+    return { manifest, copiedBytes: backup.copiedBytes };
   } catch (error) {
-    await copy.writeCheckpoint();
+    await backup.writeCheckpoint();
     throw error;
   }
 }
@@ -136,19 +136,19 @@ function withReport(given: Job, options: CreateOptions) {
   return { job: { ...given, note, outages, missing }, report };
 }
 
-async function saveState(job: Job & SavingJob, copy: ClusterCopy, last: Manifest | undefined) {
+async function saveState(job: Job & SavingJob, backup: ClusterBackup, last: Manifest | undefined) {
   const parts: Record<string, unknown> = {};
   const saveParts = async (time: BackupPart['savedAt']): Promise<void> => {
     for (const part of BACKUP_PARTS)
-      if (part.savedAt === time) parts[part.name] = await part.save(job, { topics: copy.saved, last });
+      if (part.savedAt === time) parts[part.name] = await part.save(job, { topics: backup.saved, last });
   };
-  const cutter = new Cutter(job, copy, last?.groups ?? []);
+  const cutter = new Cutter(job, backup, last?.groups ?? []);
   // An automatic backup does not wait for open transactions, because the next backup follows soon.
   await cutter.approach({ waitsForTransactions: job.store.tier === undefined });
   await saveParts('before the cut');
   const { cutAt, groups, undone } = await cutter.cut();
   await saveParts('after the cut');
-  const topics = copy.saved.map((topic) => ({
+  const topics = backup.saved.map((topic) => ({
     ...topic,
     partitions: topic.partitions.map((each, at) => ({
       ...each,

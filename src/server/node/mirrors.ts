@@ -66,9 +66,9 @@ export function createMirrors(node: NodeContext, core: MirrorCore): Feature & Fe
     },
     onPartitionChanged: (partition) => {
       hasAbandoned ||= partition.isLeader && abandonedTransactions(partition).length > 0;
-      running?.copier.onPartitionChanged(partition);
+      running?.fetcherManager.onPartitionChanged(partition);
     },
-    onPartitionRemoved: (partition) => running?.copier.onPartitionRemoved(partition),
+    onPartitionRemoved: (partition) => running?.fetcherManager.onPartitionRemoved(partition),
     onMetadataUpdate: update,
     inspect: async () => {
       if (hasFailedMark) markDirectories();

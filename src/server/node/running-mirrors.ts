@@ -18,7 +18,7 @@ import { Coordinator } from '../mirror/control/coordinator.ts';
 import { Peers } from '../mirror/control/peers.ts';
 import { type AskController, Store } from '../mirror/control/store.ts';
 import { SwitchNotes } from '../mirror/control/switch-notes.ts';
-import { Copier } from '../mirror/copy/copier.ts';
+import { MirrorFetcherManager } from '../mirror/fetch/mirror-fetcher-manager.ts';
 import type { MirrorContext, PartitionReport } from '../mirror/parts.ts';
 import { openSource } from '../mirror/source/open-source.ts';
 import { TurnBudget } from '../system/scheduling/turn-budget.ts';
@@ -56,11 +56,11 @@ export function runMirrors(node: NodeContext, core: MirrorCore) {
     store,
     openSource: (from, login) => openSource(from, login, outward, { tokenEndpoints }),
   };
-  const copier = new Copier(context);
+  const fetcherManager = new MirrorFetcherManager(context);
   const { endpoints } = image().brokers.get(brokerId)!;
   const own = endpoints.find(({ name }) => name === interBrokerListener(node.config())) ?? endpoints[0]!;
   const handleOwn = (frame: Buffer) => core.handleOwn(frame, { ...internalConnection(), listenerName: own.name });
-  const peers = new Peers({ ...shared, store, copier, askController, handleOwn, brokers: node.nodes.brokers });
+  const peers = new Peers({ ...shared, store, fetcherManager, askController, handleOwn, brokers: node.nodes.brokers });
   const openLocal = (mirror: MirrorDefinition): Cluster =>
     new Cluster(
       { clientId: MIRROR_CLIENT_ID, bootstrapServers: formatEndpoint(own), pushMetrics: false },
@@ -75,28 +75,31 @@ export function runMirrors(node: NodeContext, core: MirrorCore) {
   const coordinator = new Coordinator(control);
   const onMetadataUpdate = (): void => {
     for (const mirror of mirrorNames(image()).flatMap((name) => store.definition(name) ?? [])) switches.note(mirror);
-    copier.onMetadataUpdate();
+    fetcherManager.onMetadataUpdate();
     coordinator.onMetadataUpdate();
   };
   for (const partition of core.replicas.partitions())
-    if (partition.log.failure === undefined) copier.onPartitionChanged(partition);
+    if (partition.log.failure === undefined) fetcherManager.onPartitionChanged(partition);
   onMetadataUpdate();
   return {
-    copier,
+    fetcherManager,
     peers,
     commands: new Commands(control, coordinator, notesOf(node)),
     onMetadataUpdate,
-    problems: () => [...copier.problems(), ...coordinator.problems()],
+    problems: () => [...fetcherManager.problems(), ...coordinator.problems()],
     metrics: async () => {
       const reports = new Map<string, PartitionReport[]>();
       for (const name of mirrorNames(image()))
-        reports.set(name, await TurnBudget.of(clock).map('metrics of mirrors', copier.reports(name), (each) => each));
+        reports.set(
+          name,
+          await TurnBudget.of(clock).map('metrics of mirrors', fetcherManager.reports(name), (each) => each),
+        );
       return mirrorFamilies(reports);
     },
     stopServing: () => stop.abort(),
     close: () => {
       stop.abort();
-      return copier.close();
+      return fetcherManager.close();
     },
   };
 }

@@ -24,8 +24,8 @@ import {
 } from '../storage/log/prepare-append.ts';
 import type { VerificationRequest } from '../storage/producers/transaction-verification.ts';
 import type { CostlyBatch } from '../storage/record-work/record-cost.ts';
-import { CopiedLog } from './copied-log.ts';
 import type { TierStates } from './follower/tier-start.ts';
+import { ImportedLog } from './imported-log.ts';
 import { type LeaderEnvironment, Leadership } from './leader/leadership.ts';
 import { PartitionCommits } from './leader/partition-commits.ts';
 import type { PartitionState } from './partition-state.ts';
@@ -80,7 +80,7 @@ export class Partition {
   readonly topicId: Uuid;
   readonly commits: PartitionCommits;
   readonly reader: PartitionReader;
-  readonly copy: CopiedLog = new CopiedLog(this);
+  readonly imported: ImportedLog = new ImportedLog(this);
   /** Set while the partition is tiered. */
   tier: TierStates | undefined;
   #log: Log;

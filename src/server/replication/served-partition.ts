@@ -6,7 +6,7 @@ import type { Log } from '../storage/log/log.ts';
 import type { Partition } from './partition.ts';
 
 type Identity = 'topic' | 'partition' | 'policy' | 'traffic' | 'checkLeaderEpoch' | 'onLeadershipChange';
-type Appends = 'append' | 'costOf' | 'beginVerification' | 'wouldAddProducer' | 'commits' | 'copy';
+type Appends = 'append' | 'costOf' | 'beginVerification' | 'wouldAddProducer' | 'commits' | 'imported';
 type Reads = 'startOffset' | 'highWatermark' | 'lastStableOffset' | 'read' | 'reader' | 'outline';
 
 /** A partition as request handlers see it. They cannot change its role, and append only through the partition. */

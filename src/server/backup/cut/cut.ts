@@ -6,7 +6,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
-import type { ClusterCopy, LogEnds } from '../cluster-copy.ts';
+import type { ClusterBackup, LogEnds } from '../cluster-backup.ts';
 import { nameOf, someOf } from '../job.ts';
 import type { SavedGroup } from '../manifest.ts';
 import type { SavingJob } from '../parts.ts';
@@ -44,26 +44,26 @@ const NO_HOLD =
 
 export class Cutter {
   readonly #job: SavingJob;
-  readonly #copy: ClusterCopy;
+  readonly #backup: ClusterBackup;
   readonly #earlierGroups: readonly SavedGroup[];
   readonly #markers: MarkerWait;
 
-  constructor(job: SavingJob, copy: ClusterCopy, earlierGroups: readonly SavedGroup[]) {
+  constructor(job: SavingJob, backup: ClusterBackup, earlierGroups: readonly SavedGroup[]) {
     this.#job = job;
-    this.#copy = copy;
+    this.#backup = backup;
     this.#earlierGroups = earlierGroups;
     this.#markers = new MarkerWait(job);
   }
 
   /** Copies the records that exist now. */
   async approach({ waitsForTransactions }: { readonly waitsForTransactions: boolean }): Promise<void> {
-    const ends = await this.#copy.readEnds(waitsForTransactions ? (all) => this.#markers.wait(all) : undefined);
+    const ends = await this.#backup.readEnds(waitsForTransactions ? (all) => this.#markers.wait(all) : undefined);
     await this.#copyTo(ends);
   }
 
   async cut(): Promise<Cut> {
     for (let cuts = 1, failedHolds = 0; ; cuts++) {
-      await this.#copy.fixJobProgress();
+      await this.#backup.fixJobProgress();
       const held = failedHolds < MAX_FAILED_HOLDS ? await this.#cutWithHold() : undefined;
       if (held === undefined) failedHolds++;
       const { faults, warnings = [], ...cut } = held ?? (await this.#cutByMarkers());
@@ -86,7 +86,7 @@ export class Cutter {
   async #cutWithHold(): Promise<Attempt | undefined> {
     const read = await whileCommitsWait(this.#job, async () => ({
       groups: await saveGroups(this.#job, this.#earlierGroups),
-      ends: await this.#copy.readEnds(),
+      ends: await this.#backup.readEnds(),
     }));
     return (
       read && { cutAt: read.ends.readAt, groups: read.groups, undone: new Map(), faults: await this.#copyTo(read.ends) }
@@ -99,7 +99,7 @@ export class Cutter {
     const ofGroups = await findOffsetsPartitions(job);
     let hasAllMarkers = true;
     const readEnds = async ({ waits }: { waits: boolean }): Promise<LogEnds> => {
-      const { readAt, offsets } = await this.#copy.readEnds(async (all) => {
+      const { readAt, offsets } = await this.#backup.readEnds(async (all) => {
         if (waits && !(await this.#markers.wait([...all, ...ofGroups]))) hasAllMarkers = false;
       });
       const more = (await offsetsAt(job, ofGroups, 'latest')).map((end) => [nameOf(end), end] as const);
@@ -128,7 +128,7 @@ export class Cutter {
   }
 
   async #copyTo(ends: LogEnds, onCommit = (_name: string, _commit: Commit): void => undefined): Promise<string[]> {
-    const changed = await this.#copy.copyTo(ends, onCommit);
+    const changed = await this.#backup.copyTo(ends, onCommit);
     if (changed.length === 0) return [];
     return [
       `Keys may be missing, because these logs are compacted or truncated faster than they are copied: ${someOf(changed)}`,

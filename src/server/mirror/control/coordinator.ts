@@ -177,11 +177,11 @@ function* tasksOf(run: Run): Generator<Task> {
   if (!store.isOwn(mirror)) return yield every(RETRY_MS, () => store.save(mirror, {}));
   if (mirror.maxBytesPerSecond !== null) yield every(RATE_MS, rateSharing(job));
   if (isSwitching) yield every(RETRY_MS, () => runStep(job));
-  const mayCopy = (): boolean => !mirror.isPaused && whyNoMirrors(job.image()) === undefined;
+  const mayMirror = (): boolean => !mirror.isPaused && whyNoMirrors(job.image()) === undefined;
   const isMirroring = ({ state }: LocalTopic): boolean => state?.phase === 'mirroring';
   const follow = async () => {
     if (!isSwitching) await continueTopics(job, []);
-    if (!mayCopy() || (isSwitching && !store.topicsOf(mirror).some(isMirroring))) return [];
+    if (!mayMirror() || (isSwitching && !store.topicsOf(mirror).some(isMirroring))) return [];
     const problems = await job.following.follow(job);
     run.followedAt = job.clock.wallMs();
     return problems;
@@ -191,7 +191,7 @@ function* tasksOf(run: Run): Generator<Task> {
   yield {
     kind: NOT_FOLLOWING,
     pauseMs: () => (store.topicsOf(mirror).every(isMirroring) ? FOLLOW_MS : RETRY_MS),
-    work: async () => (mayCopy() ? advanceWayBack(job) : []),
+    work: async () => (mayMirror() ? advanceWayBack(job) : []),
   };
 }
 

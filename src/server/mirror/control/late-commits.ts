@@ -12,7 +12,7 @@ import { movedGroups, readSourceCommits, type SourceCommits } from '../follow/so
 import { readSourceTopics } from '../follow/source-topics.ts';
 import type { LocalTopic } from '../parts.ts';
 import type { Job } from './job.ts';
-import { endOfCheck, isCopiedBack } from './late-writes.ts';
+import { endOfCheck, isMirroredBack } from './late-writes.ts';
 
 export class LateCommits {
   readonly #job: Job;
@@ -47,7 +47,7 @@ export class LateCommits {
     // The baseline must be complete, or a group missing from it would later appear to have committed.
     if (this.#last === undefined && problems.length > 0) return;
     for (const moved of movedGroups(this.#last ?? commits, commits)) {
-      if (await isCopiedBack(job, promoted.find(({ name }) => name === moved.topic)!)) continue;
+      if (await isMirroredBack(job, promoted.find(({ name }) => name === moved.topic)!)) continue;
       const message = `the group committed offset ${moved.offset} for ${nameOf(moved)} on the source after the promotion, so it may reprocess records on this cluster`;
       this.#found.set(moved.id, {
         subject: titleOf(moved),

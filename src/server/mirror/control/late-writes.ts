@@ -64,7 +64,7 @@ export class LateWrites {
       const copiedTo = topic.origin!.ends[end.partition] ?? 0;
       const from = this.#quietTo.get(subject) ?? copiedTo;
       if (end.offset <= from) continue;
-      if (await isCopiedBack(this.#job, topic)) return [];
+      if (await isMirroredBack(this.#job, topic)) return [];
       if (!(await hasOnlyOwnWrites(this.#job, end, from, end.offset))) {
         const message = `the source has records from offset ${copiedTo} onward that were not mirrored before the cutover`;
         const remedy = `Point the producers at this cluster, and copy any records that you need. ${endOfCheck(this.#job, topic.name)}`;
@@ -86,7 +86,7 @@ export function endOfCheck({ mirror }: Job, topic: string): string {
   return `Then disable this check: sluice mirrors ${command}`;
 }
 
-export async function isCopiedBack({ source, signal }: Job, { name, id }: LocalTopic): Promise<boolean> {
+export async function isMirroredBack({ source, signal }: Job, { name, id }: LocalTopic): Promise<boolean> {
   const resource = { type: 'topic', name, options: [MIRROR_CONFIG, ORIGIN_CONFIG] } as const;
   const [found] = allOrThrow(await describeConfigs(source, [resource], { signal }));
   return found!.entries.some(({ value }) => parseStored<MirroredTopic>(value)?.sourceTopicId === id);

@@ -15,7 +15,7 @@ import type { Nodes } from '../../connections/nodes/node-client.ts';
 import type { Address } from '../../connections/nodes/node-connector.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
-import type { Copier } from '../copy/copier.ts';
+import type { MirrorFetcherManager } from '../fetch/mirror-fetcher-manager.ts';
 import type { PartitionReport } from '../parts.ts';
 import { failure, isForController, respondToFrame, success } from './frames.ts';
 import { type AskController, fenceOf, type Store } from './store.ts';
@@ -26,7 +26,7 @@ interface PeerDependencies {
   readonly logger: Logger;
   readonly image: () => MetadataImage;
   readonly store: Store;
-  readonly copier: Pick<Copier, 'reports' | 'setRateShares'>;
+  readonly fetcherManager: Pick<MirrorFetcherManager, 'reports' | 'setRateShares'>;
   readonly brokers: Pick<Nodes<BrokerId>, 'request'>;
   readonly askController: AskController;
   readonly handleOwn: (frame: Buffer) => Promise<Buffer | undefined>;
@@ -56,15 +56,17 @@ export class Peers {
     frame,
     rateShares,
   }: SluiceMirrorPeerRequest): Promise<SluiceMirrorPeerResponse> {
-    const { store, copier, handleOwn, clock } = this.#dependencies;
+    const { store, fetcherManager, handleOwn, clock } = this.#dependencies;
     await store.waitFor(() => (store.definition(mirror)?.revision ?? 0) >= revision, MAX_REVISION_WAIT_MS);
     const known = store.definition(mirror);
     if (revision !== 0 && (known?.id !== mirrorId || known.revision !== revision)) {
       return failure(ErrorCode.INVALID_UPDATE_VERSION, 'the broker has a different revision of the mirror');
     }
     if (frame !== null) return respondToFrame(frame, { revision, isController: false }, handleOwn);
-    if (rateShares > 0) copier.setRateShares(mirror, rateShares);
-    const lines = await TurnBudget.of(clock).map(REPORTING, copier.reports(mirror), (each) => JSON.stringify(each));
+    if (rateShares > 0) fetcherManager.setRateShares(mirror, rateShares);
+    const lines = await TurnBudget.of(clock).map(REPORTING, fetcherManager.reports(mirror), (each) =>
+      JSON.stringify(each),
+    );
     return success(Buffer.from(lines.join('\n')));
   }
 

@@ -40,7 +40,7 @@ export async function drain(job: Job, change: Switch): Promise<void> {
   await sourceTopics(job);
   await job.following.follow(job);
   const topics = topicsOfSwitch(job, job.mirror, change);
-  await untilCopied(job, topics, await quietEnds(job, change, topics));
+  await untilMirrored(job, topics, await quietEnds(job, change, topics));
 }
 
 /** Checks that the source is idle and returns its end offsets. Has no side effects, so a dry run uses it too. */
@@ -98,7 +98,7 @@ export async function confirmPromotion(job: Job, change: Switch, topics: readonl
   const schemas = job.store
     .topicsOf(job.mirror)
     .filter(({ name, state }) => name === SCHEMAS_TOPIC && state?.phase === 'mirroring');
-  await untilCopied(job, schemas, await sourceEnds(job, schemas, 'read_uncommitted'));
+  await untilMirrored(job, schemas, await sourceEnds(job, schemas, 'read_uncommitted'));
   await lastRound(job, topics);
   const ends = await checkedEnds(job, change, topics);
   const reports = await stoppedReports();
@@ -121,7 +121,7 @@ async function lastRound(job: Job, topics: readonly LocalTopic[]): Promise<void>
   }
 }
 
-async function untilCopied(job: Job, topics: readonly LocalTopic[], ends: readonly FoundOffset[]): Promise<void> {
+async function untilMirrored(job: Job, topics: readonly LocalTopic[], ends: readonly FoundOffset[]): Promise<void> {
   const wanted = new Map(ends.map((end) => [nameOf(end), end.offset]));
   await reportsWhen(job, topics, (report) => {
     rejectFailed(report);

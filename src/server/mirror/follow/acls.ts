@@ -51,7 +51,7 @@ async function compareAcls(job: MirrorJob) {
     (name) => store.topic(name)?.origin?.mirrorId === mirror.id,
   );
   const listed = store.list(mirror, 'copied-acls');
-  const added = new Map([...source].filter(([hash, acl]) => !present.has(hash) && isCopied(job, acl)));
+  const added = new Map([...source].filter(([hash, acl]) => !present.has(hash) && isMirrored(job, acl)));
   // Keep the ACLs of topics that have been cut over, because operators clean up the source afterward.
   const removed = new Map(
     [...present].filter(
@@ -67,7 +67,7 @@ export function readAcls(cluster: Cluster, signal: AbortSignal): Promise<Acl[]> 
 }
 
 /** Skips vendor-specific resource types and operations, among others. */
-function isCopied({ mirror, store }: MirrorJob, acl: Acl): boolean {
+function isMirrored({ mirror, store }: MirrorJob, acl: Acl): boolean {
   const { resourceType, resourceName: name, patternType } = acl;
   if (resourceType === 'cluster' || Object.values(encodeAcl(acl)).includes(undefined)) return false;
   if (resourceType !== 'topic' || patternType !== 'literal' || name === '*') return true;

@@ -12,7 +12,7 @@ import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { type Committed, exactOffsetOf, offsetFields } from '../../../common/base/exact-values.ts';
 import type { TopicPartition } from '../../../common/base/units.ts';
 import { nameOf } from '../../backup/job.ts';
-import { type CopyResult, type GroupScope, mayHaveMembers } from './group-scope.ts';
+import { type GroupScope, mayHaveMembers, type SyncResult } from './group-scope.ts';
 import type { WrittenPositions } from './written-positions.ts';
 
 /**
@@ -53,18 +53,18 @@ export function capped(commits: readonly Commit[], ends: GroupScope['ends']): Co
   });
 }
 
-interface GroupCopy {
+interface GroupSync {
   /** The offsets committed on the source. */
   readonly commits: readonly Commit[];
   readonly written: WrittenPositions<Commit>;
   readonly own: ListedGroup | undefined;
 }
 
-export async function copyCommits(
+export async function syncCommits(
   scope: GroupScope,
   id: string,
-  { commits, written, own }: GroupCopy,
-): Promise<CopyResult> {
+  { commits, written, own }: GroupSync,
+): Promise<SyncResult> {
   const { job, ends, isLast } = scope;
   const { local, signal } = job;
   const wanted = capped(commits, ends);
@@ -75,7 +75,7 @@ export async function copyCommits(
   const present = await readCommits(scope, local, id);
   if (present.some(isOfClient) || written.hasMoved(present, commits, ({ offset }) => offset)) return ifUsedHere;
   const kept = new Set(commits.map(nameOf));
-  const deleted = copiesAmong(scope, present, written).filter((each) => !kept.has(nameOf(each)));
+  const deleted = mirroredAmong(scope, present, written).filter((each) => !kept.has(nameOf(each)));
   if (deleted.length > 0) allOrThrow(await deleteGroupOffsets(local, id, deleted, { signal }));
   // The final round recommits everything, so that no offset expires right after the promotion.
   const now = job.clock.wallMs();
@@ -101,13 +101,13 @@ export function isOfClient({ leaderEpoch }: Pick<Commit, 'leaderEpoch'>): boolea
  * The local commits that were mirrored from the source. A failback starts out with other commits, which the source may
  * never have had.
  */
-export function copiesAmong(
+export function mirroredAmong(
   { job, ends }: GroupScope,
   present: readonly Commit[],
   written: WrittenPositions<Commit> | undefined,
 ): Commit[] {
   if (present.some(isOfClient)) return [];
-  return present.filter((each) => ends.has(nameOf(each)) && (!job.mirror.reverse || written?.hasCopied(each)));
+  return present.filter((each) => ends.has(nameOf(each)) && (!job.mirror.reverse || written?.hasMirrored(each)));
 }
 
 /**

@@ -7,7 +7,7 @@ import type { MirrorJob } from '../parts.ts';
 import { followAcls } from './acls.ts';
 import { groupObstacles } from './compare-groups.ts';
 import { type GroupScope, groupScope } from './group-scope.ts';
-import { GroupCopier } from './groups.ts';
+import { GroupSyncer } from './groups.ts';
 import { followStarts, followsStart } from './log-starts.ts';
 import { Planner } from './plan.ts';
 import { attempt, type Problems } from './problems.ts';
@@ -26,7 +26,7 @@ interface Rounds {
   /** Changes if another coordinator has written a revision in the meantime. */
   readonly term: string;
   readonly revision: number;
-  readonly groups: GroupCopier;
+  readonly groups: GroupSyncer;
   settingsDueMs: number;
   settingsProblems: Problems;
 }
@@ -66,7 +66,7 @@ export class Following {
     const followed = followedTopics(job, source);
     const reports = followed.some((topic) => followsStart(job, topic)) ? await job.reports() : [];
     const scope = await groupScope(job, followed);
-    const ofGroups = await attempt(job, 'groups', () => rounds.groups.copy(scope));
+    const ofGroups = await attempt(job, 'groups', () => rounds.groups.sync(scope));
     if (job.clock.monotonicMs() >= rounds.settingsDueMs) {
       rounds.settingsProblems = await this.#followSettings(scope);
       rounds.settingsDueMs = job.clock.monotonicMs() + SETTINGS_INTERVAL_MS;
@@ -115,7 +115,7 @@ export class Following {
     const incomplete = names.flatMap((name) => whyIncomplete(scope, name));
     if (incomplete.length > 0) return incomplete;
     const ofSettings = await this.#followSettings(scope);
-    return [...ofSettings, ...(await attempt(job, 'groups', () => this.#roundsOf(job).groups.copy(scope)))];
+    return [...ofSettings, ...(await attempt(job, 'groups', () => this.#roundsOf(job).groups.sync(scope)))];
   }
 
   /**
@@ -145,7 +145,7 @@ export class Following {
     const term = `${id} ${writerSince}`;
     const former = this.#rounds.get(name);
     if (former?.term === term && former.revision === revision) return former;
-    const groups = former?.term === term ? former.groups : new GroupCopier(job);
+    const groups = former?.term === term ? former.groups : new GroupSyncer(job);
     const rounds = { term, revision, groups, settingsDueMs: -Infinity, settingsProblems: [] };
     this.#rounds.set(name, rounds);
     return rounds;

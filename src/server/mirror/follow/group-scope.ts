@@ -22,7 +22,7 @@ export const SESSIONS_EXPIRE =
   'If they have already stopped, wait for their sessions to expire (session.timeout.ms, 45 seconds by default).';
 
 /** `local` means that consumers on this cluster are using the group. */
-export type CopyResult = 'copied' | 'local';
+export type SyncResult = 'copied' | 'local';
 
 export async function groupScope(job: MirrorJob, followed: readonly LocalTopic[], isLast = false): Promise<GroupScope> {
   const topics = new Map(followed.map((topic) => [topic.name, topic]));

@@ -6,19 +6,19 @@ import type { ShareProgress } from '../../../common/protocol/apis/sluice-export-
 import { topicConfigsOf } from '../../metadata/image.ts';
 import type { MirrorJob } from '../parts.ts';
 import { positionsOf, whyBehind } from './compare-groups.ts';
-import { type Commit, copiesAmong, copyCommits, readCommits } from './consumer-groups.ts';
+import { type Commit, mirroredAmong, readCommits, syncCommits } from './consumer-groups.ts';
 import {
-  type CopyResult,
   type GroupScope,
   groupsOf,
   isLocal,
   isShareGroup,
   mayHaveMembers,
+  type SyncResult,
   titleOf,
 } from './group-scope.ts';
 import { LastUse, noteIfAhead, readPositions, rejectionIfAhead } from './groups-ahead.ts';
 import { attemptEach, hasCode, hashOf, isDenied, type Problems } from './problems.ts';
-import { copyGroupConfigs, copyProgress, followDeletedProgress, readProgress } from './share-groups.ts';
+import { followDeletedProgress, readProgress, syncGroupConfigs, syncProgress } from './share-groups.ts';
 import { CommitRhythm } from './source-commits.ts';
 import { WrittenPositions } from './written-positions.ts';
 
@@ -29,7 +29,7 @@ interface Written {
 }
 
 /** Holds one mirror's group sync state, until another coordinator takes over. */
-export class GroupCopier {
+export class GroupSyncer {
   readonly #written = new Map<string, Written>();
   /**
    * Whether each group is local, keyed by hash, for changes not yet in the metadata. They are persisted before any
@@ -50,7 +50,7 @@ export class GroupCopier {
     this.#mayRewind = (topic) => mirror.reverse && !inherited.has(topic);
   }
 
-  async copy(scope: GroupScope): Promise<Problems> {
+  async sync(scope: GroupScope): Promise<Problems> {
     const { job, topics, isLast } = scope;
     if (topics.size === 0) {
       this.#notes = [];
@@ -77,13 +77,13 @@ export class GroupCopier {
         if (isLocal(job, group.id)) await watch(own);
         // ListGroups silently omits a group whose coordinator is changing, so the source is also queried for unlisted
         // groups that were mirrored.
-        if (!isLast && !source.groups.has(group.id) && !(await this.#hasCopies(scope, group))) return [];
+        if (!isLast && !source.groups.has(group.id) && !(await this.#hasMirroredCommits(scope, group))) return [];
         if (isLocal(job, group.id)) {
           const isDeleted = own === undefined && (await positionsOf(scope, job.local, group)).length === 0;
           if (!isDeleted) return await whyBehind(scope, group);
           this.#unstored.set(hashOf(group.id), false);
         }
-        if ((await this.#copyGroup(scope, group, own, configured)) === 'local') {
+        if ((await this.#syncGroup(scope, group, own, configured)) === 'local') {
           this.#unstored.set(hashOf(group.id), true);
           job.logger.info('Stopped mirroring offsets for a group that is in use on this cluster', { group: group.id });
           await watch(own);
@@ -99,7 +99,7 @@ export class GroupCopier {
       job,
       [...configured],
       (id) => titleOf({ id }),
-      (id) => copyGroupConfigs(scope, id, isLocal(job, id)),
+      (id) => syncGroupConfigs(scope, id, isLocal(job, id)),
     );
     return [...source.problems, ...local.problems, ...ofGroups, ...ofConfigs];
   }
@@ -121,20 +121,20 @@ export class GroupCopier {
     return this.#written.get(id)?.rhythm.dueMs ?? -Infinity;
   }
 
-  async #hasCopies(scope: GroupScope, group: ListedGroup): Promise<boolean> {
+  async #hasMirroredCommits(scope: GroupScope, group: ListedGroup): Promise<boolean> {
     if (mayHaveMembers(group) || isLocal(scope.job, group.id)) return false;
     const written = this.#written.get(group.id);
     if (isShareGroup(group)) return written !== undefined;
-    return copiesAmong(scope, await readCommits(scope, scope.job.local, group.id), written?.commits).length > 0;
+    return mirroredAmong(scope, await readCommits(scope, scope.job.local, group.id), written?.commits).length > 0;
   }
 
   /** If the group is a share group that consumes these topics, also adds it to `configured`. */
-  async #copyGroup(
+  async #syncGroup(
     scope: GroupScope,
     group: ListedGroup,
     own: ListedGroup | undefined,
     configured: Set<string>,
-  ): Promise<CopyResult> {
+  ): Promise<SyncResult> {
     const { id } = group;
     const written = getOrCreate(this.#written, id, () => ({
       commits: new WrittenPositions<Commit>(this.#mayRewind),
@@ -146,14 +146,14 @@ export class GroupCopier {
         const commits = await readCommits(scope, scope.job.source, id);
         // Skip the final round: a partial promotion reads only the commits for its own topics.
         if (!scope.isLast) written.rhythm.observe(group, commits, scope.job.clock.monotonicMs());
-        return await copyCommits(scope, id, { commits, written: written.commits, own });
+        return await syncCommits(scope, id, { commits, written: written.commits, own });
       }
       const { progress } = await readProgress(scope, scope.job.source, id);
       const hasMembers = mayHaveMembers(own);
       if (own !== undefined && !hasMembers) await followDeletedProgress(scope, id, progress, written.progress);
       if (progress.length === 0) return 'copied';
       configured.add(id);
-      return hasMembers ? 'local' : await copyProgress(scope, id, progress, written.progress);
+      return hasMembers ? 'local' : await syncProgress(scope, id, progress, written.progress);
     } catch (error) {
       // A member has joined since the groups were listed.
       if (hasCode(error, 'UNKNOWN_MEMBER_ID', 'NON_EMPTY_GROUP')) return 'local';

@@ -52,7 +52,7 @@ function leftTopics(job: MirrorJob, source: SourceTopics): MirrorLeftover[] {
   ] satisfies [string, (name: string) => boolean][];
   return kinds.flatMap((kind) => {
     const own = names.filter((name) => kinds.find(([, fits]) => fits(name)) === kind);
-    const remedy = toCopy(job, `--topic ${own.length === 1 ? own[0] : 'NAME'}`);
+    const remedy = toMirror(job, `--topic ${own.length === 1 ? own[0] : 'NAME'}`);
     return leftover('topics', `these ${kind[0]}`, own, remedy);
   });
 }
@@ -72,7 +72,7 @@ async function leftGroups(job: MirrorJob): Promise<MirrorLeftover[]> {
     "the source lists no stopped groups. It may hide them, as Azure Event Hubs does, or the mirror's user may lack Describe permission on them";
   const remedy = mirror.isFinished
     ? 'If a group is missing here, run: sluice groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset OFFSET --execute'
-    : toCopy(job, '--group NAME');
+    : toMirror(job, '--group NAME');
   return [...found, { subject: 'groups', message, remedy, names: [] }];
 }
 
@@ -103,8 +103,8 @@ async function leftConfigs(job: MirrorJob, source: SourceTopics): Promise<Mirror
 
 function leftSchemas({ mirror, store }: MirrorJob, source: SourceTopics): MirrorLeftover[] {
   const isShown = source.has(SCHEMAS_TOPIC);
-  const isCopied = mirror.schemas === 'registry' || (isShown && selectsTopic(mirror, SCHEMAS_TOPIC));
-  if (isCopied || store.topic(SCHEMAS_TOPIC)?.state || (!isShown && mirror.schemas === 'none')) return [];
+  const isMirrored = mirror.schemas === 'registry' || (isShown && selectsTopic(mirror, SCHEMAS_TOPIC));
+  if (isMirrored || store.topic(SCHEMAS_TOPIC)?.state || (!isShown && mirror.schemas === 'none')) return [];
   const message = isShown
     ? `the source has the topic ${SCHEMAS_TOPIC}, which is not copied`
     : `the source lists no ${SCHEMAS_TOPIC} topic, but may have a schema registry`;
@@ -123,7 +123,7 @@ function leftUsers({ mirror, login }: MirrorJob): MirrorLeftover[] {
   ];
 }
 
-function toCopy({ mirror }: MirrorJob, flag: string): string {
+function toMirror({ mirror }: MirrorJob, flag: string): string {
   return mirror.isFinished
     ? `To copy one, create another mirror with ${flag}`
     : `To copy one, run: sluice mirrors alter ${mirror.name} ${flag}`;

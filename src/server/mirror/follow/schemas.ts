@@ -30,7 +30,7 @@ interface SchemaPlan extends ImportPlan {
 }
 
 /** The most that fit in one of a mirror's stored lists. */
-const MAX_COPIED_SUBJECTS = 1900;
+const MAX_MIRRORED_SUBJECTS = 1900;
 /** Kept short, because an unreachable registry delays the round, and with it the next sync of group offsets. */
 const REQUEST_TIMEOUT_MS = 10_000;
 
@@ -80,7 +80,7 @@ export async function planSchemas(job: MirrorJob, open: OpenRegistry): Promise<S
   // If the source has lost or hides its schemas, keep the local ones.
   const outdated = planDeletions(source.versions, source.versions.length === 0 ? [] : copied.flat());
   for (const subject of subjectsOfSource(source.versions, local.versions))
-    if (subjects.size < MAX_COPIED_SUBJECTS) subjects.add(hashOf(subject));
+    if (subjects.size < MAX_MIRRORED_SUBJECTS) subjects.add(hashOf(subject));
   // A removed version frees its version number but not its ID, because mirrored records must never resolve to a
   // different schema.
   const removed = new Set(outdated.permanent);

@@ -18,7 +18,7 @@ import { exportProgress, importProgress, progressBelow } from '../../backup/part
 import { groupOptionNames } from '../../config/group-config.ts';
 import { configsOf, RESOURCE_TYPE, topicConfigsOf } from '../../metadata/image.ts';
 import type { MirrorJob } from '../parts.ts';
-import type { CopyResult, GroupScope } from './group-scope.ts';
+import type { GroupScope, SyncResult } from './group-scope.ts';
 import { hasCode, isDenied, type Problems } from './problems.ts';
 import type { WrittenPositions } from './written-positions.ts';
 
@@ -73,12 +73,12 @@ async function readByLag(
   return { progress, isExact: false, incomplete };
 }
 
-export async function copyProgress(
+export async function syncProgress(
   scope: GroupScope,
   id: string,
   progress: readonly ShareProgress[],
   written: WrittenPositions<ShareProgress>,
-): Promise<CopyResult> {
+): Promise<SyncResult> {
   const { job, ends } = scope;
   const { local: cluster, signal } = job;
   const wanted = progress.flatMap((each) =>
@@ -116,7 +116,7 @@ export async function followDeletedProgress(
   const has = (topic: string): boolean =>
     topics.has(topic) && !kept.has(topic) && !isQueue(topicConfigsOf(job.image(), topic));
   const { progress: present } = await readProgress({ job, topics: { has } }, local, id);
-  const deleted = present.filter((each) => written.hasCopied(each));
+  const deleted = present.filter((each) => written.hasMirrored(each));
   if (deleted.length === 0) return;
   const starts = await offsetsAt(local, deleted, 'earliest', signal);
   if (written.hasMoved(deleted, [], (each) => finishedCount(each, starts.get(nameOf(each)) ?? 0))) return;
@@ -180,7 +180,7 @@ export function hiddenConfigs(job: MirrorJob, name: string): Problems {
   return [{ subject: `group ${name}`, message, remedy }];
 }
 
-export async function copyGroupConfigs({ job }: GroupScope, name: string, isLocal: boolean): Promise<Problems> {
+export async function syncGroupConfigs({ job }: GroupScope, name: string, isLocal: boolean): Promise<Problems> {
   const own = configsOf(job.image(), RESOURCE_TYPE.GROUP, name);
   if (isLocal && own.size > 0) return [];
   const entries = await readGroupConfigs(job, name);

@@ -8,7 +8,7 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import { matchesAny, nameOf } from '../../backup/job.ts';
 import { viewsOf } from '../../backup/leader-log.ts';
-import { compareLogs } from '../copy/compare-logs.ts';
+import { compareLogs } from '../fetch/compare-logs.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { aclDifferences } from './acls.ts';
 import { groupDifferences } from './compare-groups.ts';
@@ -39,7 +39,7 @@ const STEP_BYTES = 8 * 2 ** 20;
 const SAMPLE_BYTES = 2 ** 20;
 const SAMPLE_RECORDS = 100;
 const CURSOR = /^([\w.-]*):(\d{1,10})(?::(\d{1,16}):(\d{1,16}))?$/;
-const COPY_AGAIN =
+const MIRROR_AGAIN =
   'If the source is correct, back up the topic and delete it from this cluster, so that it is copied again.';
 
 export class Verification {
@@ -149,7 +149,7 @@ export class Verification {
       problems.push({
         subject,
         message: `the records differ at offset ${differsAt}`,
-        remedy: state ? COPY_AGAIN : null,
+        remedy: state ? MIRROR_AGAIN : null,
       });
     else if (next <= from) problems.push({ subject, message: `offset ${from} cannot be read`, remedy: 'Try again.' });
     else if (next < to) this.#rest = { from: full ? next : Math.max(next, to - SAMPLE_RECORDS), to };

@@ -15,7 +15,7 @@ export class WrittenPositions<Position extends TopicPartition> {
   readonly #expected = new Map<string, readonly Position[]>();
   /** Positions of unknown origin that are ahead of the source. */
   readonly #held = new Set<string>();
-  readonly #copied = new Set<string>();
+  readonly #mirrored = new Set<string>();
 
   /**
    * `mayRewind` returns true for topics where the source is authoritative, whatever the group's initial local offsets
@@ -50,8 +50,8 @@ export class WrittenPositions<Position extends TopicPartition> {
     });
   }
 
-  hasCopied(partition: TopicPartition): boolean {
-    return this.#copied.has(nameOf(partition));
+  hasMirrored(partition: TopicPartition): boolean {
+    return this.#mirrored.has(nameOf(partition));
   }
 
   /** Records `positions` as the group's positions. `write` performs the actual update. */
@@ -61,7 +61,7 @@ export class WrittenPositions<Position extends TopicPartition> {
       const [first = each, ...later] = this.#expected.get(nameOf(each)) ?? [];
       this.#expected.set(nameOf(each), [first, ...[...later, each].slice(-MAX_UNCONFIRMED)]);
       this.#held.delete(nameOf(each));
-      this.#copied.add(nameOf(each));
+      this.#mirrored.add(nameOf(each));
     }
     await write();
     // The next revision's round may already have read the old positions.

@@ -4,7 +4,7 @@ import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
 import type { LogView } from '../../backup/leader-log.ts';
 import { tieredTail } from '../conflicts.ts';
-import { commonEnd } from '../copy/compare-logs.ts';
+import { commonEnd } from '../fetch/compare-logs.ts';
 
 const SEARCH = { firstWidth: 256, growth: 2 };
 

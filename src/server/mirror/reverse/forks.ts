@@ -24,7 +24,7 @@ import {
 } from '../../config/mirrors.ts';
 import { ListOffsetsTimestamp } from '../../replication/reads/offset-lookup.ts';
 import { topicPolicy } from '../../state/topic-policy.ts';
-import { conflict, copyAgain } from '../conflicts.ts';
+import { conflict, mirrorAgain } from '../conflicts.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { type Cut, findCut } from './find-cut.ts';
 
@@ -53,7 +53,7 @@ export async function findFork(job: MirrorJob, topic: LocalTopic): Promise<Fork>
   if (topic.partitions > Math.min(partitions.length, MAX_MIRRORED_PARTITIONS)) {
     throw conflict(
       `the topic has ${topic.partitions} partitions on this cluster, and ${partitions.length} on the source`,
-      copyAgain(name),
+      mirrorAgain(name),
     );
   }
   const local = await logsOf(job.local, topic, signal);
@@ -119,7 +119,7 @@ function originAtSource(job: MirrorJob, topic: LocalTopic, sourceTopicId: Uuid, 
     origin.sourceClusterId === job.image().clusterId &&
     origin.sourceTopicId === topic.id;
   if (!isCopy || !Array.isArray(origin.ends) || !origin.ends.every((end) => Number.isSafeInteger(end) && end >= 0)) {
-    throw conflict('the source topic was not mirrored from this topic', `${copyAgain(topic.name)} ${exclude}`);
+    throw conflict('the source topic was not mirrored from this topic', `${mirrorAgain(topic.name)} ${exclude}`);
   }
   // After a cutover in each direction, both topics have an origin.
   if (topic.origin?.previousSwitchId === origin.switchId) {

@@ -19,7 +19,7 @@ import { isActiveBroker } from '../../metadata/image.ts';
 import { originalProducerId } from '../../replication/restored-batches.ts';
 import { RESTORE_ID_CONFIG } from '../../state/config-policies.ts';
 import { conflict } from '../conflicts.ts';
-import { compareLogs } from '../copy/compare-logs.ts';
+import { compareLogs } from '../fetch/compare-logs.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { configsOf, logsOf, tailsOf } from './forks.ts';
 
@@ -55,7 +55,7 @@ export async function saveTails(job: MirrorJob, topic: LocalTopic): Promise<stri
   if (tails.length === 0) return undefined;
   const name = savedName(topic, job.mirror.id);
   const restoreId = topic.id;
-  const topicId = await createCopy(job, topic, name);
+  const topicId = await createTailTopic(job, topic, name);
   const limits = { limit: MAX_PARALLEL, signal };
   if ((await configsOf(local, name, signal)).get(RESTORE_ID_CONFIG) === restoreId) {
     const begun = await logsOf(local, { name, partitions }, signal);
@@ -78,7 +78,7 @@ export async function saveTails(job: MirrorJob, topic: LocalTopic): Promise<stri
   return name;
 }
 
-async function createCopy(job: MirrorJob, topic: LocalTopic, name: string): Promise<Uuid> {
+async function createTailTopic(job: MirrorJob, topic: LocalTopic, name: string): Promise<Uuid> {
   const { local, signal } = job;
   if (job.store.topic(name) === undefined) {
     const { partitions } = await local.topic(topic.name, { signal });

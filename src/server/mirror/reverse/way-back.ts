@@ -12,7 +12,7 @@ import { type Offset, partitionName } from '../../../common/base/units.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { MAX_PARALLEL, someOf } from '../../backup/job.ts';
 import { MAX_LISTED, type TopicPhase } from '../../config/mirrors.ts';
-import { conflict, copyAgain } from '../conflicts.ts';
+import { conflict, mirrorAgain } from '../conflicts.ts';
 import { SESSIONS_EXPIRE } from '../follow/group-scope.ts';
 import { attempt } from '../follow/problems.ts';
 import { readSourceTopics } from '../follow/source-topics.ts';
@@ -126,7 +126,7 @@ async function chooseCuts(job: MirrorJob, problems: MirrorProblem[]): Promise<vo
     await requireEndedTransactions(job, topic);
     const { cuts, sourceTopicId, isTiered, origin } = await findFork(job, topic);
     if (sourceTopicId !== topic.state!.sourceTopicId)
-      throw conflict('the topic was recreated on the source', copyAgain(topic.name));
+      throw conflict('the topic was recreated on the source', mirrorAgain(topic.name));
     assert(cuts.length === topic.partitions, 'every partition has a truncation offset');
     assert(
       cuts.every(({ cutAt, forkAt }) => cutAt <= forkAt),

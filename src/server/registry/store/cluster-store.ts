@@ -51,20 +51,20 @@ export class ClusterStore implements SchemaStore {
   constructor(coordinator: SchemaCoordinator, context: ClusterStoreContext) {
     this.#coordinator = coordinator;
     this.#context = context;
-    coordinator.copy.onFailure = (error) => this.#fail(READS, error);
+    coordinator.cache.onFailure = (error) => this.#fail(READS, error);
   }
 
   get state(): RegistryState {
-    return this.#coordinator.copy.state;
+    return this.#coordinator.cache.state;
   }
 
   get loading(): Promise<void> | undefined {
-    return this.#coordinator.copy.loading;
+    return this.#coordinator.cache.loading;
   }
 
   catchUp(): Promise<void> {
     return this.#run(READS, CATCH_UP_TIMEOUT_MS, (remainingMs) =>
-      withTimeout(this.#context.clock, remainingMs, this.#coordinator.copy.catchUp(), () => {
+      withTimeout(this.#context.clock, remainingMs, this.#coordinator.cache.catchUp(), () => {
         throw unavailable('this broker is still loading the topic _schemas');
       }),
     );

@@ -1,7 +1,7 @@
 /**
  * Executes registry commands on the broker that leads `_schemas`, whether or not that broker serves the registry.
  *
- * Unlike in other coordinators, the state reflects only committed records (`schema-copy.ts`), so an ID that a client
+ * Unlike in other coordinators, the state reflects only committed records (`schema-cache.ts`), so an ID that a client
  * has seen is never rolled back. A command therefore appends only once the cache has reached the end of the log. This
  * also covers records written by a former leader or by another registry.
  */
@@ -33,7 +33,7 @@ import { recordsOf } from './change-records.ts';
 import { type IdRecorder, type IdRecorderContext, idRecorder } from './id-recorder.ts';
 import { failedRead, readAsLeader, untilReadable } from './read-committed.ts';
 import type { EncodedRecord } from './records.ts';
-import { SchemaCopy } from './schema-copy.ts';
+import { SchemaCache } from './schema-cache.ts';
 import type { Change, DecideCommand, PrepareCommand } from './schema-store.ts';
 import { cancellationOf, type LeaderContext, SchemasLeader, type Term } from './schemas-leader.ts';
 import { contextOf } from './subjects.ts';
@@ -73,7 +73,7 @@ const TOO_LATE = rejection(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'the leader of _
 
 export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, EncodedRecord> {
   readonly leader: SchemasLeader;
-  readonly copy: SchemaCopy;
+  readonly cache: SchemaCache;
   /** Simulations replace this, because they cannot wait for another process. */
   prepare: PrepareCommand;
   protected readonly shardOptions: ShardOptions<ShardState<EncodedRecord>, EncodedRecord> = {
@@ -103,20 +103,21 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     this.prepare = context.prepare;
     this.#logger = suppressRepeats(context.logger, context.clock);
     this.leader = new SchemasLeader(context, this);
-    this.copy = new SchemaCopy(context, this.leader, context.memory);
-    this.#idRecorder = idRecorder(context, () => this.copy.state.highestIds(), this.leader.closed);
+    this.cache = new SchemaCache(context, this.leader, context.memory);
+    this.#idRecorder = idRecorder(context, () => this.cache.state.highestIds(), this.leader.closed);
     let revision = -1;
     let checked: MetadataImage | undefined;
-    this.copy.onCaughtUp = () => {
-      if (this.shard(0) === undefined || (revision === this.copy.state.revision && checked === context.image())) return;
-      [revision, checked] = [this.copy.state.revision, context.image()];
+    this.cache.onCaughtUp = () => {
+      if (this.shard(0) === undefined || (revision === this.cache.state.revision && checked === context.image()))
+        return;
+      [revision, checked] = [this.cache.state.revision, context.image()];
       this.#idRecorder.onChange();
     };
   }
 
   override loadPartitions(image?: MetadataImage): void {
     super.loadPartitions(image);
-    this.copy.onTopicChange();
+    this.cache.onTopicChange();
   }
 
   override partitionFor(): number {
@@ -131,7 +132,7 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
   async readLog(request: SluiceReadSchemasRequest, cancellation: Cancellation): Promise<SluiceReadSchemasResponse> {
     if (this.leader.term().topicId !== request.topicId) return failedRead(ErrorCode.UNKNOWN_TOPIC_ID);
     if (request.refreshesCopy) {
-      await withTimeout(this.context.clock, MAX_ANNOUNCE_MS, this.copy.refresh());
+      await withTimeout(this.context.clock, MAX_ANNOUNCE_MS, this.cache.refresh());
       return { errorCode: ErrorCode.NONE, highWatermark: -1, batches: NO_RESULT };
     }
     const partition = this.shard(0)?.partition;
@@ -166,11 +167,11 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     for (let preparations = 0; preparations < MAX_PREPARATIONS; preparations++) {
       const obstacle = this.#obstacle(run);
       if (obstacle !== undefined) return obstacle;
-      await this.copy.catchUp();
-      const prepared = this.prepare(command, this.copy.state);
+      await this.cache.catchUp();
+      const prepared = this.prepare(command, this.cache.state);
       const decide = await withTimeout(this.context.clock, this.#remainingMs(run), prepared);
       if (decide === undefined) return TOO_LATE;
-      const decision = decide(this.copy.state);
+      const decision = decide(this.cache.state);
       if (decision === 'stale') continue;
       // No commit is needed, so a client can get a known schema's ID even while too few replicas are in sync.
       if (decision.changes.length === 0) return this.#obstacle(run) ?? success(decision.result);
@@ -188,10 +189,10 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     const { partition } = run.shard;
     if (partition.log.nextOffset === 0 && this.#obstacle(run) === undefined) await this.#announceTopic(run.term);
     for (;;) {
-      await this.copy.catchUp();
+      await this.cache.catchUp();
       const obstacle = this.#obstacle(run);
       if (obstacle !== undefined) return { response: obstacle };
-      if (this.copy.isAtEndOf(partition)) break;
+      if (this.cache.isAtEndOf(partition)) break;
       if (partition.highWatermark === partition.log.nextOffset) continue;
       const waiting = { clock: this.context.clock, cancellation: cancellationOf(run.term) };
       await untilReadable(partition, this.#remainingMs(run), waiting);
@@ -200,12 +201,12 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     if (this.#reserved?.term !== run.term) this.#reserved = { term: run.term, ids: new Map() };
     const reserved = this.#reserved.ids;
     for (const [context, id] of recordedSchemaIds(this.context.image())) {
-      if (id > (reserved.get(context) ?? 0)) this.copy.state.markUsed(context, id);
+      if (id > (reserved.get(context) ?? 0)) this.cache.state.markUsed(context, id);
     }
     // Nothing may be awaited between the last end-of-log check and the append.
-    const decision = decide(this.copy.state);
+    const decision = decide(this.cache.state);
     if (decision === 'stale') return decision;
-    const records = recordsOf(decision.changes, this.copy.state);
+    const records = recordsOf(decision.changes, this.cache.state);
     const ids = idsOf(decision.changes);
     const newIds = unrecordedSchemaIds(this.context.image(), ids).filter(
       ({ context, highestId }) => highestId > (reserved.get(context) ?? 0),
@@ -214,7 +215,7 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     if (newIds.length > 0) {
       for (const { context, highestId } of newIds) reserved.set(context, highestId);
       await this.#idRecorder.reserve(newIds);
-      const isCurrent = partition.log.nextOffset === startOffset && this.copy.isAtEndOf(partition);
+      const isCurrent = partition.log.nextOffset === startOffset && this.cache.isAtEndOf(partition);
       if (!isCurrent || this.#obstacle(run) !== undefined) return this.#decideAtEnd(decide, run);
     }
     const response = await this.#append(records, success(decision.result), run);
@@ -275,7 +276,7 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     const request = { ...probeOf(term), refreshesCopy: true };
     const options = { lane: 'schemaWrites', timeoutMs: MAX_ANNOUNCE_MS } as const;
     const others = this.#otherBrokers().map((id) => brokers.request(id, sluiceReadSchemas, request, options));
-    await withTimeout(clock, MAX_ANNOUNCE_MS, Promise.allSettled([this.copy.refresh(), ...others]));
+    await withTimeout(clock, MAX_ANNOUNCE_MS, Promise.allSettled([this.cache.refresh(), ...others]));
   }
 
   #otherBrokers(): BrokerId[] {

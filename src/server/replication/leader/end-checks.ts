@@ -12,7 +12,7 @@ import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { NodeConnection } from '../../connections/nodes/node-connection.ts';
-import { mayHaveCutRecords } from '../copied-log.ts';
+import { mayHaveCutRecords } from '../imported-log.ts';
 import type { EndChecker, Partition } from '../partition.ts';
 import type { PartitionState } from '../partition-state.ts';
 import type { FetchingFollower, PartitionFetch } from '../reads/partition-fetch.ts';

@@ -4,7 +4,7 @@ import { type BrokerId, type LeaderEpoch, type Offset, partitionName } from '../
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { Log, ReadOptions, ReadOutcome } from '../../storage/log/log.ts';
 import type { RemoteLog } from '../../storage/remote/remote-log.ts';
-import { type CopiedLog, mayHaveCutRecords } from '../copied-log.ts';
+import { type ImportedLog, mayHaveCutRecords } from '../imported-log.ts';
 import type { PartitionCommits, Replica } from '../leader/partition-commits.ts';
 import type { PartitionThrottle } from '../throttle.ts';
 import { ListOffsetsTimestamp, NO_OFFSET, type OffsetLookup } from './offset-lookup.ts';
@@ -26,7 +26,7 @@ export type ReadableListener = (bytes: number) => void;
 interface ReadReplica extends Replica {
   readonly commits: PartitionCommits;
   readonly isInSync: boolean;
-  readonly copy: CopiedLog;
+  readonly imported: ImportedLog;
   readonly throttle: PartitionThrottle;
   checkLeaderEpoch(currentLeaderEpoch: LeaderEpoch, options?: { readonly allowsFollowers?: boolean }): ErrorCode;
 }
@@ -71,7 +71,7 @@ export class PartitionReader {
         leadership === undefined ? this.#leaderIfOutOfSync() : params.selectReplica(leadership, fetch.offset);
       if (preferredReadReplica >= 0) return { ...this.#emptyRead(), preferredReadReplica };
     }
-    const missedCut = follower && this.#partition.copy.missedCut(follower, fetch);
+    const missedCut = follower && this.#partition.imported.missedCut(follower, fetch);
     if (missedCut !== undefined) return { ...this.#emptyRead(), divergingEpoch: missedCut };
     if (fetch.lastFetchedEpoch >= 0) {
       const epochEnd = this.log.endOffsetForEpoch(fetch.lastFetchedEpoch);
@@ -188,7 +188,7 @@ export class PartitionReader {
   /** Whether a follower at this position has all records, and all of them are committed. */
   isIdleAt({ offset, currentLeaderEpoch }: PartitionFetch): boolean {
     const isLeader = this.#partition.checkLeaderEpoch(currentLeaderEpoch) === ErrorCode.NONE;
-    if (this.#partition.copy.awaitsFollowers) return false;
+    if (this.#partition.imported.awaitsFollowers) return false;
     return isLeader && offset === this.log.endOffset && offset === this.log.highWatermark;
   }
 

@@ -5,7 +5,7 @@
 import type { Clock } from '../../../common/base/clock.ts';
 import { backoffMs, sleep } from '../../../common/base/scheduling/waiting.ts';
 
-interface Copy {
+interface TopicCache {
   /** Applies everything that is committed now. Calls never overlap. */
   readToEnd(): Promise<void>;
   /** Resolves when there may be more to read. */
@@ -22,13 +22,13 @@ export class TopicFollower {
   /** The error of the last attempt to follow; undefined after a successful read. */
   failure: unknown;
   readonly #clock: Clock;
-  readonly #copy: Copy;
+  readonly #cache: TopicCache;
   #round: Promise<void> | undefined;
   #nextRound: Promise<void> | undefined;
 
-  constructor(clock: Clock, copy: Copy) {
+  constructor(clock: Clock, cache: TopicCache) {
     this.#clock = clock;
-    this.#copy = copy;
+    this.#cache = cache;
   }
 
   /** The read in progress. */
@@ -39,7 +39,7 @@ export class TopicFollower {
   /** One attempt to read everything that is committed now. */
   catchUp(): Promise<void> {
     if (this.#round === undefined) {
-      this.#round = this.#copy.readToEnd().finally(() => {
+      this.#round = this.#cache.readToEnd().finally(() => {
         this.#round = undefined;
       });
       return this.#round;
@@ -56,15 +56,15 @@ export class TopicFollower {
   /** Runs until the signal fires. */
   async follow(signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; ) {
-      const signals = [signal, this.#copy.termEnded?.()];
+      const signals = [signal, this.#cache.termEnded?.()];
       try {
         await this.catchUp();
         this.failure = undefined;
-        if (!signal.aborted) await this.#copy.untilNews(signal);
+        if (!signal.aborted) await this.#cache.untilNews(signal);
         failures = 0;
       } catch (error) {
         this.failure = error;
-        this.#copy.onFailure(error, ++failures);
+        this.#cache.onFailure(error, ++failures);
         await sleep(this.#clock, backoffMs(BACKOFF, failures), { signals, keepsProcessAlive: false });
       }
     }

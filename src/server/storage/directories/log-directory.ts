@@ -76,7 +76,7 @@ export class LogDirectory {
   readonly changedLogs = new Set<Log>();
   #hasNewHighWatermarks = true;
   /** Future logs whose move is about to complete. They are included in the checkpoints. */
-  readonly copies = new Set<Log>();
+  readonly futureLogs = new Set<Log>();
   /** The logs that could not be loaded, by partition name. They keep their entries in the checkpoints. */
   readonly unloaded = new Map<string, TopicPartition>();
   readonly #unopened = new Map<string, UnopenedLog>();
@@ -128,7 +128,7 @@ export class LogDirectory {
       readonly isAlone: boolean;
       readonly onFailure: (directory: LogDirectory, error: Error) => void;
       /** Returns the future log that a move is creating for a partition in this directory. */
-      readonly copyOf: (directory: LogDirectory, name: string) => Log | undefined;
+      readonly futureLogOf: (directory: LogDirectory, name: string) => Log | undefined;
     },
     dependencies: DirectoryWriterDependencies & {
       readonly fileSystem: FileSystem;
@@ -157,7 +157,7 @@ export class LogDirectory {
           onFailure: (error) => this.#giveUp(error),
           partitions: {
             survives: (error, name) => name !== METADATA_LOG && this.survives(error),
-            onFailure: (error, name) => this.#giveUpPartition(error, name, options.copyOf(this, name)),
+            onFailure: (error, name) => this.#giveUpPartition(error, name, options.futureLogOf(this, name)),
           },
         },
         { ...dependencies, fileThreads },
@@ -414,8 +414,8 @@ export class LogDirectory {
   }
 
   /** Also overwrites the entries that an earlier log of the same partition may have left. */
-  async checkpointCopy(future: Log): Promise<boolean> {
-    this.copies.add(future);
+  async checkpointFutureLog(future: Log): Promise<boolean> {
+    this.futureLogs.add(future);
     const writes = [this.checkpointRecoveryPoints(), this.checkpointStartOffsets(), this.checkpointCleaned()];
     return !(await Promise.all(writes)).includes(false);
   }
@@ -428,7 +428,7 @@ export class LogDirectory {
   async checkpointHighWatermarks(offsetOf: (log: Log) => Offset | undefined): Promise<boolean> {
     this.#hasNewHighWatermarks = false;
     const isDurable = await this.#checkpoint(HIGH_WATERMARK_FILE, (log) =>
-      this.copies.has(log) ? undefined : offsetOf(log),
+      this.futureLogs.has(log) ? undefined : offsetOf(log),
     );
     if (!isDurable) this.#hasNewHighWatermarks = true;
     return isDurable;
@@ -472,7 +472,7 @@ export class LogDirectory {
 
   #encode(file: string, offsetOf: OffsetsOf): Buffer {
     const entries: PartitionOffset[] = [];
-    for (const log of [...this.logs.values(), ...this.copies]) {
+    for (const log of [...this.logs.values(), ...this.futureLogs]) {
       const found = offsetOf(log) ?? [];
       for (const offset of typeof found === 'number' ? [found] : found)
         entries.push({ topic: log.topic, partition: log.partition, offset });

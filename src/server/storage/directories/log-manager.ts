@@ -119,7 +119,7 @@ export class LogManager {
               this.#loader.failIn(directory, error);
               options.onDirectoryFailure?.(directory.path, error);
             },
-            copyOf: (directory, name) =>
+            futureLogOf: (directory, name) =>
               this.#moves.destinationOf(name) === directory ? this.#moves.futureOf(name) : undefined,
           },
           dependencies,
@@ -137,7 +137,7 @@ export class LogManager {
     this.#moves = new LogMoves(
       {
         host: {
-          createCopy: (log, path, startOffset) => this.#createCopy(log, path, startOffset),
+          createFutureLog: (log, path, startOffset) => this.#createFutureLog(log, path, startOffset),
           replace: (current, future, destination) => this.#replace(current, future, destination),
           removeLater: (path, delayMs) => this.#removals.remove(path, delayMs),
         },
@@ -772,7 +772,7 @@ export class LogManager {
     return ErrorCode.NONE;
   }
 
-  #createCopy(log: Log, directory: string, startOffset: Offset): Log {
+  #createFutureLog(log: Log, directory: string, startOffset: Offset): Log {
     const { topic, partition, topicId, config } = log;
     const { cleanedTo } = Log.partsOf(log).compaction;
     const { producerIdExpirationMs } = this.#options;

@@ -22,7 +22,7 @@ import { firstOffsetToCopy, LogMove, messageWithCause } from './log-move.ts';
 /** What `LogManager` does for moves. */
 export interface MoveHost {
   /** Creates an empty log of the same partition and configuration at `path`. Throws the I/O error. */
-  createCopy(log: Log, path: string, startOffset: Offset): Log;
+  createFutureLog(log: Log, path: string, startOffset: Offset): Log;
   /** `future` is the partition's log from now on. */
   replace(current: Log, future: Log, destination: LogDirectory): void;
   /** Removes a directory after a delay. */
@@ -99,7 +99,7 @@ export class LogMoves {
     this.cancel(name);
     const id = this.#random.bytes(ID_BYTES).toString('hex');
     const path = `${destination.path}/${renamedDirectoryName(log, { kind: 'future', id })}`;
-    const future = this.#host.createCopy(log, path, firstOffsetToCopy(log));
+    const future = this.#host.createFutureLog(log, path, firstOffsetToCopy(log));
     Log.partsOf(future).listeners.onFailure = (error) => {
       if (!destination.survives(error)) destination.fail(error, `copy ${name} to this directory`);
     };
@@ -107,7 +107,7 @@ export class LogMoves {
       current: log,
       future,
       throttle: (bytes) => (this.#bytesPerSecond() === undefined ? undefined : this.#wait(bytes)),
-      writeCheckpoints: () => destination.checkpointCopy(future),
+      writeCheckpoints: () => destination.checkpointFutureLog(future),
       logger: this.#logger,
     });
     this.#logger.info('Moving a log to another directory', { log: log.directory, to: destination.path });
@@ -138,13 +138,13 @@ export class LogMoves {
     try {
       this.#fileSystem.syncDirectory(source.path);
       pending = this.#fileSystem.pendingChanges?.(old);
-      if (pending === undefined) this.#renameCopy(future, destination);
+      if (pending === undefined) this.#renameFutureLog(future, destination);
     } catch (error) {
       this.#restoreName(name, old);
       throw error;
     }
     if (pending !== undefined) {
-      const renamed = this.#renameCopyAfter(pending, future, destination).then(() => {
+      const renamed = this.#renameFutureLogAfter(pending, future, destination).then(() => {
         this.#renames.delete(renamed);
         // A failed copy was not renamed. Without the old log, the next startup would remove the copy.
         if (future.failure === undefined) this.#removeOld(current, destination);
@@ -155,25 +155,25 @@ export class LogMoves {
     }
     Log.partsOf(current).partitionDirectory.path = old;
     this.#entries.delete(name);
-    destination.copies.delete(future);
+    destination.futureLogs.delete(future);
     move.handOver();
     this.#host.replace(current, future, destination);
     this.#logger.info('Moved a log to another directory', { log: `${destination.path}/${name}`, from: source.path });
     if (pending === undefined) this.#removeOld(current, destination);
   }
 
-  #renameCopy(future: Log, destination: LogDirectory): void {
+  #renameFutureLog(future: Log, destination: LogDirectory): void {
     const { name, partitionDirectory } = Log.partsOf(future);
     this.#fileSystem.rename(future.directory, `${destination.path}/${name}`);
     partitionDirectory.path = `${destination.path}/${name}`;
   }
 
-  async #renameCopyAfter(pending: Promise<void>, future: Log, destination: LogDirectory): Promise<void> {
+  async #renameFutureLogAfter(pending: Promise<void>, future: Log, destination: LogDirectory): Promise<void> {
     const { durability, health, name } = Log.partsOf(future);
     await pending;
     while (durability.pendingFlushes() !== undefined) await durability.pendingFlushes();
     try {
-      if (health.isOnline) this.#renameCopy(future, destination);
+      if (health.isOnline) this.#renameFutureLog(future, destination);
     } catch (error) {
       health.fail(error as Error, `complete the move of ${name}`);
     }
@@ -229,7 +229,7 @@ export class LogMoves {
     const { move, destination } = entry;
     move.cancel();
     move.future.abandon();
-    destination.copies.delete(move.future);
+    destination.futureLogs.delete(move.future);
     destination.updateCheckpointsOf(move.future);
     const remove = (): void => {
       if (destination.online) this.#host.removeLater(move.future.directory, 0);
@@ -251,7 +251,7 @@ export class LogMoves {
     await Promise.all([...entries.map(({ done }) => done), ...this.#renames]);
     for (const { move, destination } of entries) {
       move.future.abandon();
-      destination.copies.delete(move.future);
+      destination.futureLogs.delete(move.future);
     }
   }
 }

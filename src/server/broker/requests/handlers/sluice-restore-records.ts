@@ -35,7 +35,7 @@ export const handleSluiceRestoreRecords = (services: BrokerServices) => {
       if (found.policy.isInternal) return { errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION };
 
       const append = async (batches: Buffer, previousEndOffset: number) => {
-        const outcome = found.copy.restore(batches, { restoreId, previousEndOffset });
+        const outcome = found.imported.restore(batches, { restoreId, previousEndOffset });
         if (!outcome.ok) {
           // Clients would retry on CORRUPT_MESSAGE.
           const isDamaged = outcome.errorCode === ErrorCode.CORRUPT_MESSAGE;

@@ -3,8 +3,8 @@ import { fromController } from '../../../../client/admin/coordinators.ts';
 import { ongoingReassignments } from '../../../../client/admin/reassignments.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { sleep } from '../../../../common/base/scheduling/waiting.ts';
-import { CopyThroughput } from '../../../../server/inspect/views/copy-throughput.ts';
 import { readReassignmentProgress } from '../../../../server/inspect/views/reassignment-progress.ts';
+import { ReassignmentThroughput } from '../../../../server/inspect/views/reassignment-throughput.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { printJson, printMessage, printRows } from '../../output/output.ts';
@@ -15,7 +15,7 @@ const SAMPLE_INTERVAL_MS = 2000;
 export async function listReassignments(options: ClientOptions): Promise<void> {
   await using cluster = await openCluster(options, 'sluice-cluster');
   const ongoing = await fromController(cluster, (signal) => ongoingReassignments(cluster, undefined, { signal }));
-  const throughput = new CopyThroughput();
+  const throughput = new ReassignmentThroughput();
   const sample = async () =>
     throughput.measure(await readReassignmentProgress(cluster, ongoing), systemClock.monotonicMs());
   let measured = await sample();

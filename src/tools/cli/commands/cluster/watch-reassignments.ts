@@ -3,8 +3,8 @@ import { Admin } from '../../../../client/public/admin/admin.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { sleep } from '../../../../common/base/scheduling/waiting.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../../../common/base/units.ts';
-import { CopyThroughput } from '../../../../server/inspect/views/copy-throughput.ts';
 import { readReassignmentProgress } from '../../../../server/inspect/views/reassignment-progress.ts';
+import { ReassignmentThroughput } from '../../../../server/inspect/views/reassignment-throughput.ts';
 import { printMessage } from '../../output/output.ts';
 import { formatBytes, startProgress } from '../../output/progress.ts';
 
@@ -20,7 +20,7 @@ const MAX_RECHECKS = 3;
  */
 export async function watchReassignments(cluster: Cluster, only?: readonly TopicPartition[]): Promise<string[]> {
   const admin = new Admin(cluster);
-  const throughput = new CopyThroughput();
+  const throughput = new ReassignmentThroughput();
   const watched = only && new Set(only.map(({ topic, partition }) => partitionName(topic, partition)));
   const targets = new Map<string, readonly BrokerId[]>();
   const progress = startProgress(1, systemClock);

@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks';
-import { CopyThroughput } from '../../../../../server/inspect/views/copy-throughput.ts';
+import { ReassignmentThroughput } from '../../../../../server/inspect/views/reassignment-throughput.ts';
 import type { Reassignment, ReassignRequest } from '../../../api/api-types.ts';
 import { sendChange } from '../../browser/plan.ts';
 import { reloadAll, useResource } from '../../browser/resource.ts';
@@ -19,7 +19,7 @@ const REFRESH_MS = 2000;
 export function Reassignments() {
   const reassignments = useResource<Reassignment[]>('/api/reassignments', REFRESH_MS);
   const [cancelled, setCancelled] = useState<readonly Reassignment[]>();
-  const [throughput] = useState(() => new CopyThroughput());
+  const [throughput] = useState(() => new ReassignmentThroughput());
   const all = useMemo(
     () => throughput.measure(reassignments.data ?? [], reassignments.loadedAt ?? 0),
     [throughput, reassignments.data, reassignments.loadedAt],

@@ -25,7 +25,7 @@ export async function readLocal(partition: Partition, offset: Offset, maxBytes =
 export function appendRuns(partition: Partition, mirrorId: string, runs: Iterable<Buffer>): void {
   let previousEndOffset = partition.log.nextOffset;
   for (const run of runs) {
-    const outcome = partition.copy.restore(run, { mirrorId, previousEndOffset });
+    const outcome = partition.imported.restore(run, { mirrorId, previousEndOffset });
     if (!outcome.ok) throw localError(partition, outcome);
     // After a failed write, the log end offset moves back and the records are fetched again.
     outcome.durable?.catch(() => undefined);

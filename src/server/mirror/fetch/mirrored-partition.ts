@@ -70,7 +70,7 @@ const NEXT_STAGES: Readonly<Record<Stage['name'], readonly Stage['name'][]>> = {
 
 export type StateChange = (state: MirroredTopic) => MirroredTopic;
 
-export interface CopyContext extends Pick<MirrorContext, 'clock'> {
+export interface MirroredPartitionContext extends Pick<MirrorContext, 'clock'> {
   changeState(partition: Partition, change: StateChange): Promise<void>;
 }
 
@@ -80,7 +80,7 @@ export interface CopyContext extends Pick<MirrorContext, 'clock'> {
  * Records are appended only after a check has shown that the local log is a prefix of the source's log. A leader
  * election, a new connection or a failure invalidates the check, and appends stop until it passes again.
  */
-export class PartitionCopy {
+export class MirroredPartition {
   readonly partition: Partition;
   readonly lag = new Lag();
   /** Undefined after a failure, until fresh metadata confirms the topic and its leader. */
@@ -90,7 +90,7 @@ export class PartitionCopy {
   /** True while a check or an update of the topic's state is in progress. */
   isBusy = false;
   leaderEpoch: LeaderEpoch;
-  readonly #context: CopyContext;
+  readonly #context: MirroredPartitionContext;
   readonly #name: string;
   readonly #work: PhaseWork;
   #state: MirroredTopic;
@@ -119,7 +119,7 @@ export class PartitionCopy {
   /** Appends above the high watermark, each with the value of `#copiedBytes` before the append. */
   readonly #uncommitted: { readonly end: Offset; readonly bytesBefore: number }[] = [];
 
-  constructor(partition: Partition, state: MirroredTopic, context: CopyContext) {
+  constructor(partition: Partition, state: MirroredTopic, context: MirroredPartitionContext) {
     this.partition = partition;
     this.leaderEpoch = partition.state.leaderEpoch;
     this.#state = state;
@@ -504,15 +504,15 @@ export class PartitionCopy {
       const advice = this.#isPaused ? resuming(mirror) : describing(mirror);
       yield problem(LAGGING, `the partition is more than ${MAX_LAG_SECONDS} seconds behind the source`, advice);
     }
-    const copyAgain = () => adviceFor('tombstones', mirror, topic);
+    const mirrorAgain = () => adviceFor('tombstones', mirror, topic);
     const gap = gaps?.findLast((each) => each.partition === partition && each.to > startOffset);
     if (gap !== undefined && !this.#isPurged) {
       const message = `offsets ${gap.from} to ${gap.to - 1} are missing, and the source may have been truncated before the gap`;
       // A topic with only the compact policy rejects DeleteRecords.
-      yield problem(GAPS, message, log.config.deletePolicy ? gapAdvice(this.partition, gap.to) : copyAgain());
+      yield problem(GAPS, message, log.config.deletePolicy ? gapAdvice(this.partition, gap.to) : mirrorAgain());
     }
     if (mayLackTombstones === true && partition === 0)
-      yield problem(GAPS, 'tombstones and transaction markers may be missing', copyAgain(), topic);
+      yield problem(GAPS, 'tombstones and transaction markers may be missing', mirrorAgain(), topic);
   }
 }
 

@@ -11,20 +11,20 @@ import type { Problem } from '../../system/problem.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { MirrorContext, PartitionReport } from '../parts.ts';
 import { sealAgain } from './local-log.ts';
-import { type CopyContext, PartitionCopy, type StateChange } from './partition-copy.ts';
+import { MirroredPartition, type MirroredPartitionContext, type StateChange } from './mirrored-partition.ts';
 import { type LinkContext, SourceLink } from './source-link.ts';
 
 const MAINTAIN_MS = 200;
 
 /**
- * Keeps a `PartitionCopy` for each mirrored partition that this broker leads, and a `SourceLink` for each mirror that
- * those partitions belong to. Its role resembles that of Kafka's `ReplicaFetcherManager`, except that leaders fetch,
- * and they fetch from another cluster as consumers.
+ * Keeps a `MirroredPartition` for each mirrored partition that this broker leads, and a `SourceLink` for each mirror
+ * that those partitions belong to. Its role resembles that of Kafka's `ReplicaFetcherManager`, except that leaders
+ * fetch, and they fetch from another cluster as consumers.
  */
-export class Copier {
-  readonly #context: LinkContext & CopyContext;
+export class MirrorFetcherManager {
+  readonly #context: LinkContext & MirroredPartitionContext;
   readonly #led = new Set<Partition>();
-  readonly #copies = new Map<Partition, PartitionCopy>();
+  readonly #mirroredPartitions = new Map<Partition, MirroredPartition>();
   /** Keyed by mirror ID. */
   readonly #links = new Map<string, SourceLink>();
   readonly #closing = new Set<Promise<void>>();
@@ -74,9 +74,9 @@ export class Copier {
   }
 
   *reports(mirror: string): Iterable<PartitionReport> {
-    for (const copy of this.#copies.values()) {
-      if (copy.state.mirror === mirror && copy.partition.isLeader)
-        yield copy.report(this.#links.get(copy.state.mirrorId)?.isThrottled ?? false);
+    for (const mirrored of this.#mirroredPartitions.values()) {
+      if (mirrored.state.mirror === mirror && mirrored.partition.isLeader)
+        yield mirrored.report(this.#links.get(mirrored.state.mirrorId)?.isThrottled ?? false);
     }
   }
 
@@ -85,7 +85,7 @@ export class Copier {
   }
 
   *problems(): Iterable<Problem> {
-    for (const copy of this.#copies.values()) yield* copy.problems();
+    for (const mirrored of this.#mirroredPartitions.values()) yield* mirrored.problems();
   }
 
   async close(): Promise<void> {
@@ -105,16 +105,20 @@ export class Copier {
 
   #reconcile(partition: Partition): void {
     const found = this.#mirrorOf(partition);
-    const known = this.#copies.get(partition);
+    const known = this.#mirroredPartitions.get(partition);
     // If this broker missed an epoch, another broker may have been the leader, so the in-memory state is stale.
     if (known && (known.state.mirrorId !== found?.mirror.id || partition.state.leaderEpoch > known.leaderEpoch + 1))
       this.#drop(partition);
     if (found === undefined) return;
     const { state, mirror } = found;
     this.#unsealed.delete(partition);
-    const copy = getOrCreate(this.#copies, partition, () => new PartitionCopy(partition, state, this.#context));
-    copy.update(state, mirror.isPaused || this.#isBlocked);
-    this.#linkOf(mirror).add(copy);
+    const mirrored = getOrCreate(
+      this.#mirroredPartitions,
+      partition,
+      () => new MirroredPartition(partition, state, this.#context),
+    );
+    mirrored.update(state, mirror.isPaused || this.#isBlocked);
+    this.#linkOf(mirror).add(mirrored);
     this.#schedule(0);
   }
 
@@ -124,17 +128,18 @@ export class Copier {
     if (known !== undefined) this.#closeLink(known);
     const link = new SourceLink(mirror, this.#context);
     this.#links.set(mirror.id, link);
-    for (const copy of this.#copies.values()) if (copy.state.mirrorId === mirror.id) link.add(copy);
+    for (const mirrored of this.#mirroredPartitions.values())
+      if (mirrored.state.mirrorId === mirror.id) link.add(mirrored);
     return link;
   }
 
   #drop(partition: Partition): void {
-    const copy = this.#copies.get(partition);
-    if (copy === undefined) return;
-    this.#copies.delete(partition);
-    copy.close();
-    const link = this.#links.get(copy.state.mirrorId);
-    link?.remove(copy);
+    const mirrored = this.#mirroredPartitions.get(partition);
+    if (mirrored === undefined) return;
+    this.#mirroredPartitions.delete(partition);
+    mirrored.close();
+    const link = this.#links.get(mirrored.state.mirrorId);
+    link?.remove(mirrored);
     if (link?.isEmpty === true) this.#closeLink(link);
   }
 
@@ -151,19 +156,19 @@ export class Copier {
   async #maintain(): Promise<void> {
     const budget = TurnBudget.of(this.#context.clock);
     for (const link of this.#links.values()) link.maintain();
-    await budget.map('maintaining mirrored partitions', this.#copies.keys(), (partition) => {
-      if (partition.isLeader) this.#copies.get(partition)?.maintain();
+    await budget.map('maintaining mirrored partitions', this.#mirroredPartitions.keys(), (partition) => {
+      if (partition.isLeader) this.#mirroredPartitions.get(partition)?.maintain();
       else this.#drop(partition);
     });
     await budget.map('ending mirrored transactions', this.#unsealed, (partition) => {
       if (!partition.isLeader || sealAgain(partition)) this.#unsealed.delete(partition);
     });
     this.#timer = undefined;
-    if (this.#copies.size + this.#unsealed.size > 0) this.#schedule(MAINTAIN_MS);
+    if (this.#mirroredPartitions.size + this.#unsealed.size > 0) this.#schedule(MAINTAIN_MS);
   }
 
   async #changeState(partition: Partition, change: StateChange): Promise<void> {
-    const found = this.#copies.has(partition) ? this.#mirrorOf(partition) : undefined;
+    const found = this.#mirroredPartitions.has(partition) ? this.#mirrorOf(partition) : undefined;
     if (found === undefined)
       throw new SluiceError('NOT_LEADER_OR_FOLLOWER', 'this broker is no longer mirroring the partition');
     const state = change(found.state);

@@ -1,5 +1,5 @@
 /** Measures reassignment throughput from successive progress samples. The console runs this in the browser. */
-interface Copy {
+interface ProgressSample {
   readonly topic: string;
   readonly partition: number;
   readonly copiedBytes: number | null;
@@ -8,11 +8,14 @@ interface Copy {
 /** A throttled replica copies in bursts, which this window averages out. */
 const WINDOW_MS = 15_000;
 
-export class CopyThroughput {
+export class ReassignmentThroughput {
   #samples = new Map<string, { readonly atMs: number; readonly bytes: number }[]>();
 
   /** Adds a sample. A partition's throughput is null until it has two samples. */
-  measure<Row extends Copy>(rows: readonly Row[], nowMs: number): (Row & { readonly bytesPerSecond: number | null })[] {
+  measure<Row extends ProgressSample>(
+    rows: readonly Row[],
+    nowMs: number,
+  ): (Row & { readonly bytesPerSecond: number | null })[] {
     const previous = this.#samples;
     this.#samples = new Map();
     return rows.map((row) => {

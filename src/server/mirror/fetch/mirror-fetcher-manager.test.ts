@@ -10,9 +10,9 @@ import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import { buildRecords, newLog, withDirectory } from '../../storage/log/log.test-support.ts';
 import type { LogConfig, QueueConfig } from '../../storage/log/log-config.ts';
 import type { MirrorContext, PartitionReport, TopicChange } from '../parts.ts';
-import { Copier } from './copier.ts';
 import { FakeSource } from './fake-source.test-support.ts';
 import { readLocal, sealAgain } from './local-log.ts';
+import { MirrorFetcherManager } from './mirror-fetcher-manager.ts';
 
 const MAX_STEPS = 50_000;
 const DAY_MS = 86_400_000;
@@ -30,7 +30,7 @@ class Site {
     maxBytesPerSecond: null as number | null,
   };
   state: MirroredTopic = { mirror: 'm', mirrorId: 'id', sourceTopicId: this.source.topicId, phase: 'mirroring' };
-  copier: Copier | undefined;
+  fetcherManager: MirrorFetcherManager | undefined;
 
   constructor(directory: string) {
     const log = newLog(directory, { policy: { mirrorId: 'id' } });
@@ -40,7 +40,7 @@ class Site {
 
   /** Behaves like a new leader, which has no in-memory state. */
   async lead(): Promise<void> {
-    await this.copier?.close();
+    await this.fetcherManager?.close();
     const { clock } = this;
     const store = {
       definition: () => this.mirror,
@@ -59,18 +59,18 @@ class Site {
       image: () => ({ brokers: new Map() }),
       openSource: () => this.source.open(clock),
     };
-    this.copier = new Copier(context as unknown as MirrorContext);
-    this.copier.onPartitionChanged(this.partition);
+    this.fetcherManager = new MirrorFetcherManager(context as unknown as MirrorContext);
+    this.fetcherManager.onPartitionChanged(this.partition);
   }
 
   change(state: Partial<MirroredTopic>): void {
     this.state = { ...this.state, ...state };
-    this.copier!.onMetadataUpdate();
+    this.fetcherManager!.onMetadataUpdate();
   }
 
   revise(change: Partial<Site['mirror']>): void {
     this.mirror = { ...this.mirror, ...change, revision: this.mirror.revision + 1 };
-    this.copier!.onMetadataUpdate();
+    this.fetcherManager!.onMetadataUpdate();
   }
 
   configure(config: Partial<LogConfig>): void {
@@ -82,7 +82,7 @@ class Site {
       this.clock.advance(20);
       this.clock.endTurn();
       await setImmediate();
-      const report = [...this.copier!.reports('m')][0]!;
+      const report = [...this.fetcherManager!.reports('m')][0]!;
       if (Object.entries(expected).every(([key, value]) => report[key as keyof PartitionReport] === value))
         return report;
       if (step === MAX_STEPS) assert.fail(JSON.stringify(report));
@@ -96,7 +96,7 @@ class Site {
   }
 
   get findings(): string[] {
-    return [...this.copier!.problems()].map(({ kind }) => kind.check);
+    return [...this.fetcherManager!.problems()].map(({ kind }) => kind.check);
   }
 }
 
@@ -108,7 +108,7 @@ function scenario(title: string, run: (site: Site, source: FakeSource) => Promis
       try {
         await run(site, site.source);
       } finally {
-        await site.copier!.close();
+        await site.fetcherManager!.close();
         await site.partition.log.close();
       }
     }),
@@ -218,7 +218,7 @@ describe('the copier', () => {
     async (site, source) => {
       await site.copy('a');
       site.revise({});
-      assert.equal([...site.copier!.reports('m')][0]!.isChecked, true);
+      assert.equal([...site.fetcherManager!.reports('m')][0]!.isChecked, true);
       site.revise({ isPaused: true });
       Object.assign(source, { batches: [], end: 0 });
       source.write(['x']);

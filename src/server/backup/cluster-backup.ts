@@ -15,7 +15,7 @@ import type { Commit } from './cut/commits.ts';
 import { offsetsAt } from './cut/marker-wait.ts';
 import { type Job, MAX_PARALLEL, nameOf, someOf } from './job.ts';
 import { EFFECTIVE_CONFIGS, isJobQueue, type Manifest, type SavedPartition, type SavedTopic } from './manifest.ts';
-import { type CopyPlan, PartitionCopy } from './partition-copy.ts';
+import { PartitionBackup, type PartitionBackupPlan } from './partition-backup.ts';
 import type { SavingJob } from './parts.ts';
 import { describeAll, ownConfigs } from './save-settings.ts';
 import { isInternal, isSelected, type Selection } from './select-topics.ts';
@@ -28,7 +28,7 @@ export interface LogEnds {
 
 type Topic = Omit<SavedTopic, 'partitions'>;
 /** A partition that had no leader keeps its previously saved state. */
-type TopicCopy = Topic & { readonly partitions: (PartitionCopy | { readonly saved: SavedPartition })[] };
+type TopicBackup = Topic & { readonly partitions: (PartitionBackup | { readonly saved: SavedPartition })[] };
 
 const NOTHING_SAVED: SavedPartition = { startOffset: 0, endOffset: 0, completeAt: 0, files: [] };
 
@@ -37,14 +37,14 @@ const CHECKPOINT_MS = 30_000;
 /** How many times to list the topics if some are being deleted concurrently. */
 const MAX_PLANS = 3;
 
-export class ClusterCopy {
+export class ClusterBackup {
   readonly #job: Job & SavingJob;
   /** The topics in the last backup, keyed by ID. `#earlier` also includes those of an interrupted backup. */
   readonly #last: ReadonlyMap<string, SavedTopic>;
   readonly #selection: Selection;
   readonly #earlier: ReadonlyMap<string, SavedTopic>;
   readonly #checkpoint: (topics: SavedTopic[]) => Promise<void>;
-  readonly #topics = new Map<string, TopicCopy>();
+  readonly #topics = new Map<string, TopicBackup>();
   readonly #leftOut = new Set<string>();
   readonly #progress = { step: 'saving' as const, done: 0, total: 0, bytes: 0 };
   #written = Promise.resolve();
@@ -105,8 +105,9 @@ export class ClusterCopy {
     if (![...this.#topics.values()].some(isJobQueue)) return;
     const { offsets } = await this.readEnds();
     for (const { name, partitions } of [...this.#topics.values()].filter(isJobQueue)) {
-      for (const [partition, copy] of partitions.entries())
-        if (copy instanceof PartitionCopy) copy.factsEndOffset = offsets.get(partitionName(name, partition))?.offset;
+      for (const [partition, backup] of partitions.entries())
+        if (backup instanceof PartitionBackup)
+          backup.factsEndOffset = offsets.get(partitionName(name, partition))?.offset;
     }
   }
 
@@ -117,7 +118,7 @@ export class ClusterCopy {
     const progress = this.#progress;
     const all = [...this.#topics.values()].flatMap((topic) =>
       topic.partitions.flatMap((copy, partition) =>
-        copy instanceof PartitionCopy ? [{ topic, copy, name: partitionName(topic.name, partition) }] : [],
+        copy instanceof PartitionBackup ? [{ topic, copy, name: partitionName(topic.name, partition) }] : [],
       ),
     );
     for (const { copy, name } of all) copy.aimAt(ends.offsets.get(name), ends.readAt);
@@ -189,13 +190,13 @@ export class ClusterCopy {
     const { outages } = this.#job;
     const [wanted, leaderless]: [TopicPartition[], string[]] = [[], []];
     for (const { name: topic, id, partitions } of topics) {
-      const copies = this.#topics.get(topic)!.partitions;
+      const backups = this.#topics.get(topic)!.partitions;
       for (const { partition, leader } of partitions) {
-        const copy = copies[partition];
-        if (copy !== undefined && !(copy instanceof PartitionCopy)) continue;
+        const backup = backups[partition];
+        if (backup !== undefined && !(backup instanceof PartitionBackup)) continue;
         if (leader >= 0 || outages === undefined) wanted.push({ topic, partition });
         else {
-          copies[partition] = { saved: copy?.saved ?? this.#last.get(id)?.partitions[partition] ?? NOTHING_SAVED };
+          backups[partition] = { saved: backup?.saved ?? this.#last.get(id)?.partitions[partition] ?? NOTHING_SAVED };
           leaderless.push(partitionName(topic, partition));
         }
       }
@@ -221,7 +222,7 @@ export class ClusterCopy {
 
   #addPartition({ topic: name, partition, offset: startOffset }: FoundOffset, plannedAt: Timestamp): void {
     const topic = this.#topics.get(name)!;
-    topic.partitions[partition] = new PartitionCopy(this.#job, {
+    topic.partitions[partition] = new PartitionBackup(this.#job, {
       topic: name,
       topicId: topic.id,
       partition,
@@ -240,7 +241,7 @@ function usablePart(
   topic: Topic,
   partition: number,
   earlier: SavedTopic | undefined,
-): Pick<CopyPlan, 'earlier' | 'earlierUsableUntil'> {
+): Pick<PartitionBackupPlan, 'earlier' | 'earlierUsableUntil'> {
   // Without an ID, a topic cannot be distinguished from an earlier topic with the same name.
   if (earlier === undefined || topic.id === ZERO_UUID) return {};
   if (earlier.id !== topic.id) {

@@ -38,7 +38,7 @@ interface Position {
 /** Longer than any gap between reads while the cache is following the leader. */
 const MIN_ABSENCE_MS = 2 * MAX_READ_WAIT_MS;
 
-export class SchemaCopy {
+export class SchemaCache {
   /** Receives non-retriable errors from background reads. */
   onFailure: ((error: unknown) => void) | undefined;
   onCaughtUp: (() => void) | undefined;

@@ -55,7 +55,7 @@ export type Cause = StopReason | 'deleted' | 'recreated' | 'tombstones';
 
 const NOT_TRUNCATED = 'If the source had no unclean leader election and lost no data, resume the mirror.';
 const KEEP = 'Failing over this topic keeps the mirrored records and permanently stops mirroring it.';
-const COPY_AGAIN =
+const MIRROR_AGAIN =
   'To match the source again, back up the mirrored topic and delete it from this cluster. The mirror then copies it again.';
 
 export function adviceFor(cause: Cause, mirror: string, topic: string): Advice {
@@ -75,19 +75,19 @@ export function adviceFor(cause: Cause, mirror: string, topic: string): Advice {
       };
     case 'recreated':
     case 'markers-lost':
-      return { remedy: COPY_AGAIN, commands: [backUp(topic), remove] };
+      return { remedy: MIRROR_AGAIN, commands: [backUp(topic), remove] };
     case 'tombstones':
       return {
-        remedy: `Deleted keys may remain in the mirrored topic. To prevent this, increase delete.retention.ms on the source. ${COPY_AGAIN}`,
+        remedy: `Deleted keys may remain in the mirrored topic. To prevent this, increase delete.retention.ms on the source. ${MIRROR_AGAIN}`,
         commands: [backUp(topic), remove],
       };
     case 'diverged':
       return {
-        remedy: `If the source has recovered its records, resume the mirror. ${COPY_AGAIN} ${KEEP}`,
+        remedy: `If the source has recovered its records, resume the mirror. ${MIRROR_AGAIN} ${KEEP}`,
         commands: [...resume, backUp(topic), failover, remove],
       };
     case 'unverified':
-      return { remedy: `${NOT_TRUNCATED} ${COPY_AGAIN}`, commands: [...resume, backUp(topic), remove] };
+      return { remedy: `${NOT_TRUNCATED} ${MIRROR_AGAIN}`, commands: [...resume, backUp(topic), remove] };
   }
 }
 

@@ -13,7 +13,7 @@ import { LeaderLog } from '../../backup/leader-log.ts';
 import { ResponseMemory } from '../../replication/follower/response-memory.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { MirrorContext } from '../parts.ts';
-import type { PartitionCopy } from './partition-copy.ts';
+import type { MirroredPartition } from './mirrored-partition.ts';
 
 const WAIT_MS = 500;
 /** The fetch wait time while a partition is temporarily excluded from fetches. */
@@ -36,7 +36,7 @@ export interface LoopContext extends Pick<MirrorContext, 'clock'> {
 
 export class FetchLoop {
   /** In the order used for a full fetch request: partitions that most recently received records come last. */
-  readonly copies = new Set<PartitionCopy>();
+  readonly mirroredPartitions = new Set<MirroredPartition>();
   readonly #broker: BrokerId;
   readonly #context: LoopContext;
   readonly #session = new FetchSession();
@@ -61,7 +61,7 @@ export class FetchLoop {
   /** The caller closes the connections. */
   close(): Promise<void> {
     this.#isClosed = true;
-    this.copies.clear();
+    this.mirroredPartitions.clear();
     this.wake();
     return this.#done;
   }
@@ -72,20 +72,20 @@ export class FetchLoop {
         await this.#step();
       } catch (error) {
         this.#session.onFailure();
-        for (const copy of this.copies) if (copy.source !== undefined) copy.fail(error);
+        for (const mirrored of this.mirroredPartitions) if (mirrored.source !== undefined) mirrored.fail(error);
       }
     }
   }
 
   async #step(): Promise<void> {
-    const ready: PartitionCopy[] = [];
+    const ready: MirroredPartition[] = [];
     let isAnyWaiting = false;
-    for (const copy of this.copies) {
-      const step = copy.nextStep();
+    for (const mirrored of this.mirroredPartitions) {
+      const step = mirrored.nextStep();
       if (step === 'none') continue;
       if (this.#connection?.usable !== true) return this.#connect();
-      if (step === 'check') void this.#check(copy);
-      if (step === 'fetch') ready.push(copy);
+      if (step === 'check') void this.#check(mirrored);
+      if (step === 'fetch') ready.push(mirrored);
       else isAnyWaiting = true;
     }
     this.#shortWaits = isAnyWaiting ? this.#shortWaits + 1 : 0;
@@ -111,32 +111,36 @@ export class FetchLoop {
   async #connect(): Promise<void> {
     this.#connection = await this.#context.connect(this.#broker, 'copy');
     this.#session.onFailure();
-    for (const copy of this.copies) copy.requireCheck();
+    for (const mirrored of this.mirroredPartitions) mirrored.requireCheck();
   }
 
-  async #check(copy: PartitionCopy): Promise<void> {
-    const { generation, source } = copy;
-    const { topic, partition } = copy.partition;
+  async #check(mirrored: MirroredPartition): Promise<void> {
+    const { generation, source } = mirrored;
+    const { topic, partition } = mirrored.partition;
     const target = { topic, topicId: source!.id, partition, leaderEpoch: source!.partitions[partition]!.leaderEpoch };
-    copy.isBusy = true;
+    mirrored.isBusy = true;
     try {
       await this.#checks.run(async () => {
-        if (generation !== copy.generation) return;
+        if (generation !== mirrored.generation) return;
         const connection = await this.#context.connect(this.#broker, 'check');
-        if (generation === copy.generation) await copy.check(new LeaderLog(connection, target));
+        if (generation === mirrored.generation) await mirrored.check(new LeaderLog(connection, target));
       });
     } catch (error) {
-      if (generation === copy.generation) copy.fail(error);
+      if (generation === mirrored.generation) mirrored.fail(error);
     }
-    copy.isBusy = false;
+    mirrored.isBusy = false;
     this.wake();
   }
 
   /** Resolves to the number of record bytes fetched. The connection itself honors any throttling by the source. */
-  async #fetch(connection: BrokerConnection, copies: readonly PartitionCopy[], maxWaitMs: number): Promise<number> {
+  async #fetch(
+    connection: BrokerConnection,
+    mirroredPartitions: readonly MirroredPartition[],
+    maxWaitMs: number,
+  ): Promise<number> {
     const { clock } = this.#context;
     const at = clock.wallMs();
-    const targets = copies.map((copy) => {
+    const targets = mirroredPartitions.map((copy) => {
       const { topic, partition, log } = copy.partition;
       const position = { topic, partition, next: log.nextOffset };
       return { copy, topic: copy.source!, position, generation: copy.generation, offset: position.next, at };
@@ -161,7 +165,7 @@ export class FetchLoop {
       const size = found?.records?.length ?? 0;
       if (size > 0) {
         if (bytes > 0 && budget.isSpent()) await budget.next('copying mirrored records', 'urgent');
-        if (this.copies.delete(copy)) this.copies.add(copy);
+        if (this.mirroredPartitions.delete(copy)) this.mirroredPartitions.add(copy);
         bytes += size;
       }
       try {

@@ -26,7 +26,7 @@ const MAX_RESTARTS = 20;
  */
 const MAX_GROWTH = 2;
 
-export interface CopyPlan extends TopicPartition {
+export interface PartitionBackupPlan extends TopicPartition {
   readonly topicId: Uuid;
   readonly startOffset: Offset;
   readonly plannedAt: Timestamp;
@@ -40,18 +40,18 @@ export interface CopyPlan extends TopicPartition {
   readonly earlierUsableUntil?: Timestamp;
 }
 
-interface CopyRun {
+interface PartitionBackupRun {
   readonly signal: AbortSignal;
   onFetched(offsets: number, bytes: number): void;
   onCommit(commit: Commit): void;
 }
 
-export class PartitionCopy {
+export class PartitionBackup {
   copiedBytes = 0;
   /** See `SavedPartition`. */
   factsEndOffset: Offset | undefined;
   readonly #job: Job;
-  readonly #plan: CopyPlan;
+  readonly #plan: PartitionBackupPlan;
   readonly #name: string;
   #startOffset: Offset;
   #endOffset: Offset;
@@ -69,7 +69,7 @@ export class PartitionCopy {
   #hasSeenCompaction = false;
   readonly #commits = new CommitFinder();
 
-  constructor(job: Job, plan: CopyPlan) {
+  constructor(job: Job, plan: PartitionBackupPlan) {
     this.#job = job;
     this.#plan = plan;
     this.#name = nameOf(plan);
@@ -130,7 +130,7 @@ export class PartitionCopy {
    * newer one with the same key, even beyond that offset. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic is
    * deleted during the copy.
    */
-  async run(run: CopyRun): Promise<boolean> {
+  async run(run: PartitionBackupRun): Promise<boolean> {
     if (this.#completeAt === undefined) await this.#begin(run.signal);
     await this.#copy(run);
     if (this.#usesEarlier && this.#mayLackTombstones()) {
@@ -205,7 +205,7 @@ export class PartitionCopy {
     return size > 0 ? records!.subarray(0, size) : undefined;
   }
 
-  async #copy({ signal, onFetched, onCommit }: CopyRun): Promise<void> {
+  async #copy({ signal, onFetched, onCommit }: PartitionBackupRun): Promise<void> {
     const last = this.#last;
     // After an election, the log may hold different records at the backed-up offsets, even if it has not grown.
     let isChecked = last === undefined || (last.leaderEpoch === this.#leaderEpoch && last.endOffset <= this.#endOffset);
@@ -237,7 +237,7 @@ export class PartitionCopy {
   }
 
   /** Returns false if the batches overlap those already copied, which means that the log has changed. */
-  #add(records: Buffer | null, onCommit: CopyRun['onCommit']): boolean {
+  #add(records: Buffer | null, onCommit: PartitionBackupRun['onCommit']): boolean {
     if (records === null) return true;
     let at = 0;
     while (this.#position < this.#endOffset) {

@@ -52,7 +52,7 @@ export async function cutLog(partition: Partition, offset: Offset, signal: Abort
   ) {
     throw new SluiceError('FENCED_LEADER_EPOCH', `${name} is waiting for a new leader epoch`, { retriable: true });
   }
-  partition.copy.cut(cut.truncate);
+  partition.imported.cut(cut.truncate);
   await log.flush();
 }
 

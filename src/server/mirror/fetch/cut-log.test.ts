@@ -29,16 +29,19 @@ function leader(): Partition {
   );
   const partition = new Partition({ ...NAME, log, brokerId: 1, state: STATE, minInSyncReplicas: 2 }, SOLE_REPLICA);
   for (let count = 0; count < 5; count++) assert.ok(copy(partition).ok);
-  assert.equal(partition.copy.isSettled, false);
+  assert.equal(partition.imported.isSettled, false);
   followerFetches(partition, 5, 3);
-  assert.ok(partition.copy.isSettled);
+  assert.ok(partition.imported.isSettled);
   return partition;
 }
 
 function copy(partition: Partition, id: { mirrorId: string } | { restoreId: string } = { mirrorId: 'm' }) {
   const baseOffset = partition.log.nextOffset;
   const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
-  const outcome = partition.copy.restore(buildBatch({ baseOffset, records }), { ...id, previousEndOffset: baseOffset });
+  const outcome = partition.imported.restore(buildBatch({ baseOffset, records }), {
+    ...id,
+    previousEndOffset: baseOffset,
+  });
   partition.log.writes.writeNow();
   return outcome;
 }
@@ -74,9 +77,9 @@ for (const [start, cut] of [
     await cutLog(partition, cut, signal);
     assert.deepEqual([partition.log.endOffset, partition.highWatermark], [cut, cut]);
     assert.equal(followerFetches(partition, 5, 3).divergingEpoch?.endOffset, cut);
-    assert.equal(partition.copy.isSettled, false);
+    assert.equal(partition.imported.isSettled, false);
     followerFetches(partition, cut, 3);
-    assert.ok(partition.copy.isSettled);
+    assert.ok(partition.imported.isSettled);
 
     for (let count = 0; count < 6; count++) assert.ok(copy(partition).ok);
     assert.equal(partition.highWatermark, cut);

@@ -16,16 +16,16 @@ type RestoreOptions = ({ readonly restoreId: string } | { readonly mirrorId: str
   readonly previousEndOffset: Offset;
 };
 
-type CopiedReplica = Replica & { readonly commits: PartitionCommits; readonly reader: { wakeAll(): void } };
+type ImportedReplica = Replica & { readonly commits: PartitionCommits; readonly reader: { wakeAll(): void } };
 
 /**
  * Leader operations on a log that is restored from a backup or mirrored from another cluster: appending batches at
  * their original offsets, and truncating for failback.
  */
-export class CopiedLog {
-  readonly #partition: CopiedReplica;
+export class ImportedLog {
+  readonly #partition: ImportedReplica;
 
-  constructor(partition: CopiedReplica) {
+  constructor(partition: ImportedReplica) {
     this.#partition = partition;
   }
 

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { buildBatch } from '../../common/records/builder.ts';
 import { buildRecords, FIRST_TIMESTAMP } from '../storage/log/log.test-support.ts';
-import { CopiedLog } from './copied-log.ts';
+import { ImportedLog } from './imported-log.ts';
 import type { Partition } from './partition.ts';
 import { append, CONFIG, FOLLOWER, LEADER, SOLE, startReplicas } from './replicas.test-support.ts';
 import { movedProducerId } from './restored-batches.ts';
@@ -16,9 +16,9 @@ function configOf(policy: object, log = {}) {
 }
 
 /** Restores a batch of two records. Returns the last offset of the log, or the error. */
-function restore({ copy, log }: Partition, baseOffset: number, options: typeof BACKUP | typeof MIRROR = BACKUP) {
+function restore({ imported, log }: Partition, baseOffset: number, options: typeof BACKUP | typeof MIRROR = BACKUP) {
   const record = { key: Buffer.from('k'), value: null, timestamp: FIRST_TIMESTAMP };
-  const outcome = copy.restore(buildBatch({ baseOffset, records: [record, record] }), options);
+  const outcome = imported.restore(buildBatch({ baseOffset, records: [record, record] }), options);
   log.writes.writeNow();
   return outcome.ok ? { lastOffset: outcome.lastOffset } : outcome.errorCode;
 }
@@ -60,11 +60,11 @@ describe('a restore', () => {
 
   it('keeps the original producer id for batches of a transaction that is already open in this log', async () => {
     const partition = (await startReplicas()).create(0, SOLE, configOf({ mirrorId: 'mirror' }));
-    const { copy, log } = partition;
+    const { imported, log } = partition;
     const transaction = { values: ['a'], producerEpoch: 0, transactional: true, leaderEpoch: SOLE.leaderEpoch };
     assert.ok(log.appender.appendAsFollower(buildRecords({ ...transaction, producerId: 3, baseSequence: 0 })).ok);
     const next = buildRecords({ ...transaction, producerId: movedProducerId(3), baseSequence: 1, baseOffset: 1 });
-    assert.ok(copy.restore(next, MIRROR).ok);
+    assert.ok(imported.restore(next, MIRROR).ok);
     assert.equal(log.producers.knows(movedProducerId(3)), false);
   });
 
@@ -73,7 +73,7 @@ describe('a restore', () => {
     const partition = create(0, LEADER, { ...configOf({ restoreId: 'backup' }), minInSyncReplicas: 1 });
     const corrupt = buildRecords({ values: ['a'] });
     corrupt.writeInt32BE(0, 17);
-    assert.deepEqual([partition.copy.restore(corrupt, BACKUP).ok, proposals], [false, []]);
+    assert.deepEqual([partition.imported.restore(corrupt, BACKUP).ok, proposals], [false, []]);
     const rejection = { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR };
     test.mock.method(partition.log.appender, 'appendAsFollower', () => rejection);
     assert.equal(restore(partition, 0), ErrorCode.KAFKA_STORAGE_ERROR);
@@ -94,21 +94,21 @@ describe('a failback truncation', () => {
 
   it('removes committed records, moves the epoch start offset to the new log end, and resets follower offsets', async () => {
     const partition = await leaderBeforeCut();
-    const { copy, log, commits, reader, leadership } = partition;
+    const { imported, log, commits, reader, leadership } = partition;
     const events = new Set<unknown>();
     leadership!.follower(2)!.endStream = () => events.add('stream ended');
     commits.awaitCommit({ requiredOffset: 3, settle: (errorCode) => events.add(errorCode) });
     reader.onReadable(() => events.add('woken'));
-    assert.deepEqual([copy.isSettled, copy.awaitsFollowers], [true, false]);
-    copy.cut(() => {
+    assert.deepEqual([imported.isSettled, imported.awaitsFollowers], [true, false]);
+    imported.cut(() => {
       assert.equal(leadership!.follower(2)!.endOffset, -1, 'the position is forgotten before the log changes');
       log.truncateTo(1);
     });
     assert.deepEqual(events, new Set(['stream ended', ErrorCode.NOT_LEADER_OR_FOLLOWER, 'woken']));
     assert.deepEqual([log.highWatermark, leadership!.epochStartOffset, log.endOffsetForEpoch(3).endOffset], [1, 1, 1]);
-    assert.deepEqual([copy.isSettled, copy.awaitsFollowers], [false, true]);
+    assert.deepEqual([imported.isSettled, imported.awaitsFollowers], [false, true]);
     followerReaches(partition, 1);
-    assert.equal(copy.isSettled, true);
+    assert.equal(imported.isSettled, true);
   });
 
   it('moves the epoch start offset to the new log end even if the truncation fails halfway', async () => {
@@ -118,13 +118,13 @@ describe('a failback truncation', () => {
       partition.log.truncateTo(1);
       throw new Error('disk error');
     };
-    assert.throws(() => partition.copy.cut(truncate), /disk error/);
+    assert.throws(() => partition.imported.cut(truncate), /disk error/);
     assert.deepEqual([partition.leadership!.epochStartOffset, partition.leadership!.follower(2)!.endOffset], [1, -1]);
   });
 
   it('fails an assertion on a follower, or after an append in this epoch', async () => {
     const partition = await leaderBeforeCut();
-    const cut = () => partition.copy.cut(() => undefined);
+    const cut = () => partition.imported.cut(() => undefined);
     append(partition, 'c');
     assert.throws(cut, /only a leader that has appended nothing/);
     partition.update({ ...FOLLOWER, leaderEpoch: 5, partitionEpoch: 9 });
@@ -138,7 +138,7 @@ it('isSettled is true once the high watermark and all in-sync followers have rea
     { brokerId: 3, endOffset: 4 },
   ];
   const copyOf = (log = {}, maximal: number[] | null = [1, 2]) =>
-    new CopiedLog({
+    new ImportedLog({
       log: { nextOffset: 5, highWatermark: 5, config: { policy: {} }, ...log },
       leadership: maximal === null ? undefined : { followers, inSync: { maximal } },
     } as never);
@@ -187,7 +187,7 @@ describe('a follower that was offline during a failback truncation', () => {
         epochs: { entries },
         endOffsetForEpoch: () => ({ endOffset: 20 }),
       };
-      const copy = new CopiedLog({ log, leadership: { inSync: { committed: inSync } } } as never);
+      const copy = new ImportedLog({ log, leadership: { inSync: { committed: inSync } } } as never);
       const fetch = { offset: 15, logStartOffset: 10, lastFetchedEpoch: 3, ...position };
       assert.deepEqual(copy.missedCut({ brokerId: 2, brokerEpoch: 20 }, fetch as never), expected);
     });

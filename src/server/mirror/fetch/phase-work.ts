@@ -21,7 +21,7 @@ export class PhaseWork {
   }
 
   isSettled(state: MirroredTopic): boolean {
-    return this.#doneKey === this.#nameOf(state) && this.#partition.copy.isSettled;
+    return this.#doneKey === this.#nameOf(state) && this.#partition.imported.isSettled;
   }
 
   /**

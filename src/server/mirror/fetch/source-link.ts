@@ -19,7 +19,7 @@ import type { MirrorDefinition } from '../../config/mirrors.ts';
 import { ByteRate } from '../../system/scheduling/byte-rate.ts';
 import type { MirrorContext } from '../parts.ts';
 import { FetchLoop, type LoopContext } from './fetch-loop.ts';
-import type { PartitionCopy } from './partition-copy.ts';
+import type { MirroredPartition } from './mirrored-partition.ts';
 
 const REFRESH_MS = 4000;
 const MAX_RESPONSE_BYTES = 8 * 2 ** 20;
@@ -39,7 +39,7 @@ export class SourceLink implements LoopContext {
   mirror: MirrorDefinition;
   readonly #login: MirrorLogin;
   readonly #context: LinkContext;
-  readonly #copies = new Map<PartitionCopy, FetchLoop | undefined>();
+  readonly #mirroredPartitions = new Map<MirroredPartition, FetchLoop | undefined>();
   readonly #loops = new Map<BrokerId, FetchLoop>();
   readonly #confirmed = new WeakSet<BrokerConnection>();
   readonly #stop = new AbortController();
@@ -74,7 +74,7 @@ export class SourceLink implements LoopContext {
   }
 
   get isEmpty(): boolean {
-    return this.#copies.size === 0;
+    return this.#mirroredPartitions.size === 0;
   }
 
   get loopCount(): number {
@@ -85,21 +85,21 @@ export class SourceLink implements LoopContext {
     return this.#throttledLoops > 0 || this.clock.monotonicMs() - this.#throttledMs < THROTTLED_FOR_MS;
   }
 
-  add(copy: PartitionCopy): void {
-    if (this.#copies.has(copy)) this.#copies.get(copy)?.wake();
-    else this.#copies.set(copy, undefined);
+  add(mirrored: MirroredPartition): void {
+    if (this.#mirroredPartitions.has(mirrored)) this.#mirroredPartitions.get(mirrored)?.wake();
+    else this.#mirroredPartitions.set(mirrored, undefined);
   }
 
-  remove(copy: PartitionCopy): void {
-    this.#copies.get(copy)?.copies.delete(copy);
-    this.#copies.delete(copy);
-    copy.source = undefined;
-    copy.requireCheck();
+  remove(mirrored: MirroredPartition): void {
+    this.#mirroredPartitions.get(mirrored)?.mirroredPartitions.delete(mirrored);
+    this.#mirroredPartitions.delete(mirrored);
+    mirrored.source = undefined;
+    mirrored.requireCheck();
   }
 
   async close(): Promise<void> {
     this.#stop.abort();
-    for (const copy of this.#copies.keys()) this.remove(copy);
+    for (const mirrored of this.#mirroredPartitions.keys()) this.remove(mirrored);
     await Promise.allSettled([...[...this.#loops.values()].map((loop) => loop.close()), this.#cluster?.close(0)]);
   }
 
@@ -108,8 +108,10 @@ export class SourceLink implements LoopContext {
     if (this.#isRefreshing) return;
     const isDue = this.clock.monotonicMs() - this.#refreshedMs >= REFRESH_MS;
     if (isDue) this.#refreshedMs = this.clock.monotonicMs();
-    const copies = [...this.#copies.keys()].filter((copy) => (isDue ? copy.usesSource : copy.needsMetadata));
-    if (copies.length > 0) void this.#refresh(copies);
+    const mirroredPartitions = [...this.#mirroredPartitions.keys()].filter((mirrored) =>
+      isDue ? mirrored.usesSource : mirrored.needsMetadata,
+    );
+    if (mirroredPartitions.length > 0) void this.#refresh(mirroredPartitions);
   }
 
   get #source(): Cluster {
@@ -118,10 +120,12 @@ export class SourceLink implements LoopContext {
     return this.#cluster;
   }
 
-  async #refresh(copies: readonly PartitionCopy[]): Promise<void> {
+  async #refresh(mirroredPartitions: readonly MirroredPartition[]): Promise<void> {
     this.#isRefreshing = true;
     try {
-      const response = await this.#source.fetchMetadata([...new Set(copies.map(({ partition }) => partition.topic))]);
+      const response = await this.#source.fetchMetadata([
+        ...new Set(mirroredPartitions.map(({ partition }) => partition.topic)),
+      ]);
       this.#requireCluster(response.clusterId);
       const topics = new Map(
         response.topics.map((each) => [
@@ -129,22 +133,24 @@ export class SourceLink implements LoopContext {
           each.errorCode === ErrorCode.NONE ? topicInfo(each, each.name ?? '') : each.errorCode,
         ]),
       );
-      for (const copy of copies) if (this.#copies.has(copy)) this.#assign(copy, topics.get(copy.partition.topic));
+      for (const mirrored of mirroredPartitions)
+        if (this.#mirroredPartitions.has(mirrored)) this.#assign(mirrored, topics.get(mirrored.partition.topic));
       if (!this.#isMeasuring) void this.#measureQuiet();
     } catch (error) {
       // Fail only unassigned partitions. The fetch loops detect unreachable brokers for the others.
-      for (const copy of copies) if (this.#copies.has(copy) && copy.source === undefined) copy.fail(error);
+      for (const mirrored of mirroredPartitions)
+        if (this.#mirroredPartitions.has(mirrored) && mirrored.source === undefined) mirrored.fail(error);
     }
     this.#isRefreshing = false;
   }
 
-  #assign(copy: PartitionCopy, topic: TopicInfo | number = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION): void {
-    const { sourceTopicId } = copy.state;
-    const leader = typeof topic === 'number' ? undefined : topic.partitions[copy.partition.partition]?.leader;
+  #assign(mirrored: MirroredPartition, topic: TopicInfo | number = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION): void {
+    const { sourceTopicId } = mirrored.state;
+    const leader = typeof topic === 'number' ? undefined : topic.partitions[mirrored.partition.partition]?.leader;
     if (typeof topic === 'number' && topic !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
-      copy.fail(brokerError(topic, 'the source'));
+      mirrored.fail(brokerError(topic, 'the source'));
     } else if (typeof topic !== 'number' && sourceTopicId !== ZERO_UUID && topic.id !== sourceTopicId) {
-      copy.fail(
+      mirrored.fail(
         new SluiceError('INCONSISTENT_TOPIC_ID', 'the topic was deleted and recreated on the source'),
         true,
         'recreated',
@@ -155,19 +161,20 @@ export class SourceLink implements LoopContext {
         typeof topic === 'number'
           ? 'the topic was deleted on the source'
           : 'the partition does not exist on the source';
-      copy.fail(
+      mirrored.fail(
         new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', message),
-        copy.hasWaitedLong,
+        mirrored.hasWaitedLong,
         typeof topic === 'number' ? 'deleted' : 'recreated',
       );
     } else if (leader < 0) {
-      copy.fail(brokerError(ErrorCode.LEADER_NOT_AVAILABLE, 'the source'));
+      mirrored.fail(brokerError(ErrorCode.LEADER_NOT_AVAILABLE, 'the source'));
     } else {
       const loop = getOrCreate(this.#loops, leader, () => new FetchLoop(leader, this));
-      if (!loop.copies.has(copy)) this.#copies.get(copy)?.copies.delete(copy);
-      this.#copies.set(copy, loop);
-      copy.assign(topic);
-      loop.copies.add(copy);
+      if (!loop.mirroredPartitions.has(mirrored))
+        this.#mirroredPartitions.get(mirrored)?.mirroredPartitions.delete(mirrored);
+      this.#mirroredPartitions.set(mirrored, loop);
+      mirrored.assign(topic);
+      loop.mirroredPartitions.add(mirrored);
       loop.wake();
     }
   }
@@ -175,7 +182,7 @@ export class SourceLink implements LoopContext {
   /** Keeps the lag up to date for partitions that are not being fetched, for example while the mirror is paused. */
   async #measureQuiet(): Promise<void> {
     const at = this.clock.wallMs();
-    const quiet = [...this.#copies.keys()].filter(
+    const quiet = [...this.#mirroredPartitions.keys()].filter(
       ({ usesSource, source, lag: { latest } }) =>
         usesSource && source !== undefined && (this.mirror.isPaused || at - (latest?.at ?? at) >= REFRESH_MS / 2),
     );
