@@ -28,7 +28,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'client/producer': `options partitioner pending-batch producer-core producer-events producer-record read-process-write
     send-buffer sender`,
   'client/public': `client producing-client startup-check admin/admin admin/admin-arguments admin/cluster-state
-    admin/mirror-arguments admin/replica-moves`,
+    admin/mirror-arguments admin/reassignment-plan`,
   'client/queue': `job job-lookup job-queue job-record queue queue-leaders queue-options queue-setup
     admin/dead-letters admin/queue-counts admin/queues admin/redrive`,
   'client/schemas': `cluster-credentials copy-value find-registry load-schema own-registry protobuf-types record-decoder

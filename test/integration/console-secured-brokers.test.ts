@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { Cluster } from '../../src/client/cluster/cluster.ts';
 import { Admin } from '../../src/client/public/admin/admin.ts';
-import { startMoves } from '../../src/client/public/admin/replica-moves.ts';
+import { startReassignments } from '../../src/client/public/admin/reassignment-plan.ts';
 import { Client } from '../../src/client/public/client.ts';
 import { until } from '../../src/common/base/until.test-support.ts';
 import type {
   BrowsedRecord,
   ConfigEntry,
-  PlannedMove,
+  PlannedReassignment,
   RecordsEvent,
   TopicDetails,
 } from '../../src/tools/console/api/api-types.ts';
@@ -157,7 +157,7 @@ describe('the console of three secured brokers', () => {
     await client.admin().createTopic({ name: topic, assignments: [[1], [1], [1]] });
     await brokers.pop()!.close();
     await until(async () => (await admin.describeCluster()).brokers.some(({ fenced }) => fenced), 'broker 3 is fenced');
-    const plan = await page.call<PlannedMove[]>('GET', `/api/topics/${topic}/replica-plan?replicas=1`);
+    const plan = await page.call<PlannedReassignment[]>('GET', `/api/topics/${topic}/replica-plan?replicas=1`);
     assert.deepEqual(
       plan.flatMap(({ target }) => target),
       [2],
@@ -165,7 +165,7 @@ describe('the console of three secured brokers', () => {
 
     // Moves to the fenced broker stay in progress.
     const moves = [0, 1].map((partition) => ({ topic, partition, replicas: [1], target: [3], bytes: 0 }));
-    await startMoves(
+    await startReassignments(
       admin,
       { moves, stuck: [] },
       { throttle: 1000, brokers: [{ id: 1 }], onOutcomes: () => undefined },

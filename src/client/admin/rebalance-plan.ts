@@ -24,14 +24,14 @@ export interface PlannedPartition extends TopicPartition {
   readonly bytes: number | undefined;
 }
 
-export interface PlannedMove extends PlannedPartition {
+export interface PlannedReassignment extends PlannedPartition {
   /** Broker ids after the move, starting with the preferred leader. */
   readonly target: readonly BrokerId[];
 }
 
 export interface RebalancePlan {
   /** Partitions whose replicas, or their order, change. */
-  readonly moves: readonly PlannedMove[];
+  readonly moves: readonly PlannedReassignment[];
   /** Partitions that keep a replica on a broker that should have none, because no other broker is available. */
   readonly stuck: readonly PlannedPartition[];
 }

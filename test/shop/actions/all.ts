@@ -4,9 +4,9 @@ import { BACKUP_ACTIONS } from './backups.ts';
 import { BUCKET_ACTIONS } from './buckets.ts';
 import { DISK_ACTIONS } from './disks.ts';
 import { MIRROR_ACTIONS } from './mirrors.ts';
-import { MOVE_ACTIONS } from './moves.ts';
 import { NODE_ACTIONS } from './nodes.ts';
 import { QUEUE_ACTIONS } from './queues.ts';
+import { REASSIGNMENT_ACTIONS } from './reassignments.ts';
 import { REPAIR_ACTIONS } from './repairs.ts';
 import { RESTORE_ACTIONS } from './restores.ts';
 import { SYSTEM_TOPIC_ACTIONS } from './system-topics.ts';
@@ -16,7 +16,7 @@ import { VERSION_ACTIONS } from './versions.ts';
 
 /** Each group has a test file, because one file for all would not fit a round of `.ci/run`. */
 export const ACTION_GROUPS = {
-  nodes: [...NODE_ACTIONS, ...DISK_ACTIONS, ...MOVE_ACTIONS, ...REPAIR_ACTIONS],
+  nodes: [...NODE_ACTIONS, ...DISK_ACTIONS, ...REASSIGNMENT_ACTIONS, ...REPAIR_ACTIONS],
   backups: [...BACKUP_ACTIONS, ...TOTAL_LOSS_ACTIONS, ...BUCKET_ACTIONS, ...RESTORE_ACTIONS],
   features: [...MIRROR_ACTIONS, ...QUEUE_ACTIONS, ...TIME_ACTIONS, ...VERSION_ACTIONS, ...SYSTEM_TOPIC_ACTIONS],
 } satisfies Record<string, readonly Action[]>;

@@ -1,10 +1,10 @@
 /** Plans for reassigning replicas between brokers and moving them between a broker's log directories. */
 
 import { balancerReport } from '../../../client/admin/balancer.ts';
-import type { PlannedMove } from '../../../client/admin/rebalance-plan.ts';
+import type { PlannedReassignment } from '../../../client/admin/rebalance-plan.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import { Admin } from '../../../client/public/admin/admin.ts';
-import { bytesToCopy } from '../../../client/public/admin/replica-moves.ts';
+import { bytesToCopy } from '../../../client/public/admin/reassignment-plan.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { formatBytes, formatCounted } from '../../../common/base/text/quantities.ts';
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
@@ -20,7 +20,7 @@ const BALANCER_WARNING =
  */
 export async function planReassignment(
   cluster: Cluster,
-  moves: readonly PlannedMove[],
+  moves: readonly PlannedReassignment[],
   { isDrain = false } = {},
 ): Promise<Plan> {
   const reduced = moves.filter(dropsReplicas);
@@ -41,7 +41,7 @@ export async function planReassignment(
 }
 
 /** AlterPartitionReassignments has no `validateOnly`. */
-async function whyInvalid(cluster: Cluster, moves: readonly PlannedMove[]): Promise<string | undefined> {
+async function whyInvalid(cluster: Cluster, moves: readonly PlannedReassignment[]): Promise<string | undefined> {
   const known = new Set((await new Admin(cluster).describeCluster()).brokers.map(({ id }) => id));
   for (const { topic, partition, replicas, target } of moves) {
     const name = partitionName(topic, partition);
@@ -53,11 +53,11 @@ async function whyInvalid(cluster: Cluster, moves: readonly PlannedMove[]): Prom
   return missingAlterPermission(cluster);
 }
 
-export function dropsReplicas({ replicas, target }: PlannedMove): boolean {
+export function dropsReplicas({ replicas, target }: PlannedReassignment): boolean {
   return target.length < replicas.length;
 }
 
-async function dropWarnings(cluster: Cluster, reduced: readonly PlannedMove[]): Promise<string[]> {
+async function dropWarnings(cluster: Cluster, reduced: readonly PlannedReassignment[]): Promise<string[]> {
   if (reduced.length === 0) return [];
   const warnings = [...new Set(reduced.map(({ target }) => target.length))].map((left) => {
     const partitions = formatCounted(reduced.filter(({ target }) => target.length === left).length, 'partition');

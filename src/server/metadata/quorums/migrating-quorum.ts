@@ -45,10 +45,10 @@ export class MigratingQuorum implements MetadataQuorum {
   readonly #problemLogger: Logger;
   readonly #listeners = new Set<MetadataListener>();
   readonly #roleListeners = new Set<RoleListener>();
-  readonly #moveListeners = new Set<() => void>();
+  readonly #migrationListeners = new Set<() => void>();
   #hasMigrated = false;
   #isClosing = false;
-  #isMoving = false;
+  #isMigrating = false;
   #timer: Timer | undefined;
 
   constructor(dependencies: MigratingQuorumDependencies) {
@@ -76,7 +76,7 @@ export class MigratingQuorum implements MetadataQuorum {
 
   /** Calls the listener when this broker switches to the KRaft metadata. */
   onMigrated(listener: () => void): () => void {
-    return subscribeTo(this.#moveListeners, listener);
+    return subscribeTo(this.#migrationListeners, listener);
   }
 
   /**
@@ -87,7 +87,7 @@ export class MigratingQuorum implements MetadataQuorum {
     const { zooKeeper, clock, onFailure } = this.#dependencies;
     const moved = joined.then(() => this.#continueWithControllers());
     moved.catch(onFailure);
-    this.#timer = clock.every(CHECK_MS, () => void this.#moveIfConfirmed());
+    this.#timer = clock.every(CHECK_MS, () => void this.#migrateIfConfirmed());
     const started = zooKeeper.start(directoryId);
     // After the migration, ZooKeeper has no controller, so this never resolves.
     started.catch(() => undefined);
@@ -105,7 +105,7 @@ export class MigratingQuorum implements MetadataQuorum {
     logger.info('This broker has switched from ZooKeeper to KRaft metadata', { offset: image.offset });
     const delta = imageDifference(before, image);
     if (before.offset >= 0) for (const listener of [...this.#listeners]) listener(delta, image);
-    for (const listener of [...this.#moveListeners]) listener();
+    for (const listener of [...this.#migrationListeners]) listener();
     if (controllers.isActiveController()) this.#reportRole(true);
     zooKeeper.close().catch((error: unknown) => {
       logger.warn('Failed to close the ZooKeeper session', { reason: messageOf(error) });
@@ -117,11 +117,11 @@ export class MigratingQuorum implements MetadataQuorum {
   }
 
   /** The KRaft leader migrates the metadata. After a failure, it or its successor retries. */
-  async #moveIfConfirmed(): Promise<void> {
+  async #migrateIfConfirmed(): Promise<void> {
     const { zooKeeper, controllers, logger } = this.#dependencies;
-    if (this.#isMoving || this.#isClosing || !controllers.needsMetadata) return;
+    if (this.#isMigrating || this.#isClosing || !controllers.needsMetadata) return;
     if (!zooKeeper.hasMigrated && !this.#isReady(zooKeeper.image())) return;
-    this.#isMoving = true;
+    this.#isMigrating = true;
     try {
       const image = await zooKeeper.handOverMetadata();
       await controllers.importMetadata([...recordsOf(image)].filter((record) => !isConfirmation(record)));
@@ -129,7 +129,7 @@ export class MigratingQuorum implements MetadataQuorum {
     } catch (error) {
       this.#problemLogger.info('Metadata migration attempt failed, retrying', { reason: messageOf(error) });
     } finally {
-      this.#isMoving = false;
+      this.#isMigrating = false;
     }
   }
 

@@ -121,7 +121,7 @@ function continueWith({ loggedVoters, formerVoters }: StoredLog, node: NodeSetti
     // The migration can happen at any moment. Mistyped voters would then be permanent, and the correct ones rejected.
     const former = formerVoters ?? [];
     const isChanged = former.includes(node.nodeId) && node.voters.length > 0 && !differInOne(former, node.voters);
-    return isChanged ? reject(startupErrors.votersChangedBeforeMove(former, node.voters)) : member;
+    return isChanged ? reject(startupErrors.votersChangedBeforeMigration(former, node.voters)) : member;
   }
   if (!node.isController) {
     // As an observer, a former voter would store the mistyped voters and then reject the correct ones.

@@ -93,7 +93,10 @@ export function votersAreFixed(voters: readonly BrokerId[]): SluiceError {
   });
 }
 
-export function votersChangedBeforeMove(former: readonly BrokerId[], configured: readonly BrokerId[]): SluiceError {
+export function votersChangedBeforeMigration(
+  former: readonly BrokerId[],
+  configured: readonly BrokerId[],
+): SluiceError {
   return new SluiceError('INVALID_CONFIG', votersChanged(former, configured).message, {
     remedy:
       'Correct controller.quorum.voters. To choose other controllers while the metadata is still in ZooKeeper, stop all brokers and delete their __cluster_metadata-0 directories.',

@@ -776,7 +776,7 @@ export interface Reassignment extends TopicPartition {
  * give each partition that many replicas, spread across those brokers. `partitions` defaults to all. Fenced brokers are
  * excluded.
  */
-export interface PlannedMove {
+export interface PlannedReassignment {
   readonly partition: number;
   readonly replicas: readonly number[];
   /** The target replicas, starting with the preferred leader. */

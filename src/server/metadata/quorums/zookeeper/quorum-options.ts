@@ -25,7 +25,7 @@ export interface ZooKeeperQuorumOptions {
   /** sluice.zookeeper.take.over: the id of a cluster that this broker may join while Apache Kafka still runs it. */
   readonly takeOver?: string | undefined;
   /** Whether migration to KRaft is enabled. If not, the broker fails to start after a migration. */
-  readonly mayMove?: boolean;
+  readonly mayMigrate?: boolean;
   /** The first records of a new cluster. Default: the features that every cluster has. */
   readonly bootstrapRecords?: readonly MetadataRecord[];
   /** For tests. */
@@ -51,7 +51,7 @@ export function zooKeeperOptions(
     credentials,
     login: credentials === undefined && jaasFile !== undefined ? zooKeeperCredentials(jaasFile) : undefined,
     takeOver: config.get('sluice.zookeeper.take.over') ?? undefined,
-    mayMove: config.get('zookeeper.metadata.migration.enable'),
+    mayMigrate: config.get('zookeeper.metadata.migration.enable'),
   };
 }
 

@@ -57,7 +57,7 @@ import { RetryGate } from './retry-gate.ts';
 import { protectSecretZnodes } from './secret-znodes.ts';
 import { loadImage } from './store/load-image.ts';
 import { DEFAULT_LIMITS } from './store/plan-writes.ts';
-import { CONTROLLER, MOVED, movedData } from './store/znodes.ts';
+import { CONTROLLER, MIGRATED, migratedData } from './store/znodes.ts';
 
 export interface ZooKeeperQuorumDependencies extends SessionDependencies {
   /** Connects to the inter-broker listener of another broker. */
@@ -235,7 +235,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
     if (this.#writes !== writes) throw notController();
     const image = this.#image;
     try {
-      const data = movedData(this.#dependencies.clock.wallMs());
+      const data = migratedData(this.#dependencies.clock.wallMs());
       await term.write(
         [
           { kind: 'delete', path: CONTROLLER },
@@ -436,7 +436,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
     const known = this.#knownClusterId;
     await checkStoredClusterId(session, known, this.#options.connect);
     this.#hasMigrated = await hasMigrated(session);
-    if (this.#hasMigrated && this.#options.mayMove !== true) throw metadataMoved();
+    if (this.#hasMigrated && this.#options.mayMigrate !== true) throw metadataMigrated();
     // A running member stays in its cluster even if a Kafka broker registers there by mistake.
     if (!this.#hasJoined) await checkNoKafkaMembers(session, this.#options);
     await createPersistentZnodes(session);
@@ -475,7 +475,7 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
   async #electOrFollow(session: ZooKeeper): Promise<boolean> {
     const current = await readRegisteredController(session, this.#wake);
     const term = this.#term;
-    if (current?.brokerId === MOVED) {
+    if (current?.brokerId === MIGRATED) {
       await this.#stopUsingZnodes();
       return true;
     }
@@ -690,14 +690,14 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
 /** Returns false if the znode is unreadable, because that only prevents elections. */
 async function hasMigrated(session: ZooKeeper): Promise<boolean> {
   try {
-    return (await readRegisteredController(session))?.brokerId === MOVED;
+    return (await readRegisteredController(session))?.brokerId === MIGRATED;
   } catch (error) {
     if (error instanceof SluiceError && !(error instanceof ZooKeeperError)) return false;
     throw error;
   }
 }
 
-function metadataMoved(): SluiceError {
+function metadataMigrated(): SluiceError {
   return new SluiceError(
     'ZOOKEEPER_MIGRATED',
     'the metadata of this cluster has been migrated from ZooKeeper to KRaft',

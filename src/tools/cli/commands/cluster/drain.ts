@@ -1,12 +1,12 @@
 /** `sluice cluster drain` */
 import { planDrain } from '../../../../client/admin/rebalance-plan.ts';
 import { wholeNumber } from '../../input/arguments.ts';
-import { type MoveOptions, moveReplicas } from './move-replicas.ts';
+import { type ReassignmentOptions, runReassignment } from './run-reassignment.ts';
 
 /** Moves all replicas off a broker, including replicas of internal topics. */
-export async function drain(broker: string, options: MoveOptions): Promise<void> {
+export async function drain(broker: string, options: ReassignmentOptions): Promise<void> {
   const drainedId = wholeNumber('broker', broker);
-  await moveReplicas(
+  await runReassignment(
     options,
     ({ brokers, partitions, cordonedBrokers = [] }) =>
       planDrain(

@@ -4,10 +4,10 @@ import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { parseTopicSelection } from '../../input/topic-selection.ts';
 import { printMessage } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
-import { type MoveOptions, moveReplicas } from './move-replicas.ts';
 import { logDirectoriesOf, planOf, type ReplicaAssignment, readReassignmentFile } from './reassignment-file.ts';
+import { type ReassignmentOptions, runReassignment } from './run-reassignment.ts';
 
-interface ReassignOptions extends MoveOptions {
+interface ReassignOptions extends ReassignmentOptions {
   readonly fromFile?: string;
   readonly topic?: string;
   readonly replicas?: string;
@@ -16,7 +16,7 @@ interface ReassignOptions extends MoveOptions {
 export async function reassign(options: ReassignOptions): Promise<void> {
   const assignments = options.cancel ? [] : await assignmentsOf(options);
   const directories = logDirectoriesOf(assignments);
-  await moveReplicas(options, (state) => {
+  await runReassignment(options, (state) => {
     const plan = planOf(assignments, state);
     if (directories.length > 0) {
       printMessage(`the file sets the log directory of ${formatCounted(directories.length, 'replica')}`);

@@ -4,9 +4,9 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { printMessage } from '../../output/output.ts';
 import { cordonMessage } from './cordons.ts';
-import { type MoveOptions, moveReplicas } from './move-replicas.ts';
+import { type ReassignmentOptions, runReassignment } from './run-reassignment.ts';
 
-interface RebalanceOptions extends MoveOptions {
+interface RebalanceOptions extends ReassignmentOptions {
   readonly topic: readonly string[];
   readonly replicationFactor?: string;
 }
@@ -14,7 +14,7 @@ interface RebalanceOptions extends MoveOptions {
 export async function rebalance(options: RebalanceOptions): Promise<void> {
   const { replicationFactor } = options;
   const minReplicas = replicationFactor === undefined ? 1 : wholeNumber('--replication-factor', replicationFactor, 1);
-  await moveReplicas(options, ({ brokers, partitions, cordonedBrokers = [] }) => {
+  await runReassignment(options, ({ brokers, partitions, cordonedBrokers = [] }) => {
     const topics = new Set(options.topic);
     const missing = options.topic.find((name) => !partitions.some(({ topic }) => topic === name));
     if (missing !== undefined) throw new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${missing}`);

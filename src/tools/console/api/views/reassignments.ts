@@ -6,7 +6,7 @@ import { allOrThrow } from '../../../../client/admin/outcome.ts';
 import { planRebalance } from '../../../../client/admin/rebalance-plan.ts';
 import { either, fields, listOf, oneOf, text, wholeNumber } from '../../../../client/base/arguments.ts';
 import type { Admin } from '../../../../client/public/admin/admin.ts';
-import { bytesToCopy, removeThrottle } from '../../../../client/public/admin/replica-moves.ts';
+import { bytesToCopy, removeThrottle } from '../../../../client/public/admin/reassignment-plan.ts';
 import { messageOf, recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { partitionName } from '../../../../common/base/units.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
@@ -16,12 +16,12 @@ import { largest, logDirectoriesOf, replicaSizes } from '../../../../server/insp
 import type { Plan } from '../../../../server/inspect/plans/plan.ts';
 import { planCancellation, planReassignment } from '../../../../server/inspect/plans/reassignments.ts';
 import { readReassignmentProgress } from '../../../../server/inspect/views/reassignment-progress.ts';
-import type { Balancer, Done, PlannedMove, Reassignment, ReassignRequest } from '../api-types.ts';
+import type { Balancer, Done, PlannedReassignment, Reassignment, ReassignRequest } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 export const reassignmentRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/reassignments', handle: listReassignments },
-  { method: 'POST', path: '/api/reassignments', plan: planMoves, handle: reassign },
+  { method: 'POST', path: '/api/reassignments', plan: planReassignments, handle: reassign },
   { method: 'GET', path: '/api/topics/:name/replica-plan', handle: planReplicas },
   { method: 'GET', path: '/api/balancer', handle: describeBalancer },
 ];
@@ -35,19 +35,19 @@ async function listReassignments({ admin, cluster }: ApiRequest): Promise<Reassi
   return readReassignmentProgress(cluster, ongoing);
 }
 
-const MOVE = fields<ReassignRequest['moves'][number]>(
+const REASSIGNMENT = fields<ReassignRequest['moves'][number]>(
   { topic: text, partition: wholeNumber(0), replicas: either('a list or null', listOf(wholeNumber(0)), oneOf(null)) },
   {},
 );
 
-function movesIn(body: unknown): ReassignRequest['moves'] {
-  const { moves } = checkedBody<ReassignRequest>(body, { moves: listOf(MOVE) }, {});
+function reassignmentsIn(body: unknown): ReassignRequest['moves'] {
+  const { moves } = checkedBody<ReassignRequest>(body, { moves: listOf(REASSIGNMENT) }, {});
   if (moves.length === 0) throw invalidRequest('moves must not be empty');
   return moves;
 }
 
-async function planMoves({ admin, cluster, body }: ApiRequest): Promise<Plan> {
-  const wanted = movesIn(body);
+async function planReassignments({ admin, cluster, body }: ApiRequest): Promise<Plan> {
+  const wanted = reassignmentsIn(body);
   if (wanted.every(({ replicas }) => replicas === null)) return planCancellation(admin, wanted);
   const names = [...new Set(wanted.map(({ topic }) => topic))];
   const [described, directories] = await Promise.all([admin.describeTopics(names), logDirectoriesOf(cluster, names)]);
@@ -67,7 +67,7 @@ async function planMoves({ admin, cluster, body }: ApiRequest): Promise<Plan> {
 }
 
 async function reassign({ admin, body }: ApiRequest): Promise<Done> {
-  const moves = movesIn(body);
+  const moves = reassignmentsIn(body);
   const outcomes = await admin.reassignPartitions(moves);
   // Remove the throttle even if some of the reassignments completed before they could be cancelled.
   if (moves.some(({ replicas }) => replicas === null)) await removeUnusedThrottle(admin);
@@ -93,7 +93,7 @@ async function removeUnusedThrottle(admin: Admin): Promise<void> {
   }
 }
 
-async function planReplicas({ params, query, admin, cluster }: ApiRequest): Promise<PlannedMove[]> {
+async function planReplicas({ params, query, admin, cluster }: ApiRequest): Promise<PlannedReassignment[]> {
   const topic = params['name']!;
   const [described, { brokers }, directories, minIsrs] = await Promise.all([
     admin.describeTopics([topic]),

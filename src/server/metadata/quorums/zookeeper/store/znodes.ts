@@ -90,11 +90,11 @@ export function controllerData({ brokerId, identity }: ControllerZnode, nowMs: n
 }
 
 /** The broker ID in /controller once the metadata has been migrated to KRaft. No broker replaces that znode. */
-export const MOVED = -1;
+export const MIGRATED = -1;
 
 /** Releases that predate the migration wait for this controller and change nothing. */
-export function movedData(nowMs: number): Buffer {
-  return controllerData({ brokerId: MOVED, identity: 'kraft' }, nowMs);
+export function migratedData(nowMs: number): Buffer {
+  return controllerData({ brokerId: MIGRATED, identity: 'kraft' }, nowMs);
 }
 
 /** `isKafka` is true if the znode has the fields of Kafka since 3.4 without those that Sluice adds. */

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { Broker, PlannedMove, ReassignRequest, TopicDetails } from '../../../api/api-types.ts';
+import type { Broker, PlannedReassignment, ReassignRequest, TopicDetails } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
 import { Check, TextField } from '../../components/controls.tsx';
@@ -70,7 +70,7 @@ export function ReassignDialog({ topic, partition, from, onClose }: ReassignDial
       replicas: draft.replicas ?? String(details.data.replicationFactor),
     };
   const url = proposal && planUrl(proposal, details.data!);
-  const plan = useResource<PlannedMove[]>(url, Number.POSITIVE_INFINITY);
+  const plan = useResource<PlannedReassignment[]>(url, Number.POSITIVE_INFINITY);
   const moves = plan.data;
   const body: ReassignRequest | undefined =
     moves === undefined || moves.length === 0
@@ -101,7 +101,7 @@ export function ReassignDialog({ topic, partition, from, onClose }: ReassignDial
           </Loaded>
         )}
       </Loaded>
-      {url !== undefined && <Loaded resource={plan}>{(planned) => <MovePreview moves={planned} />}</Loaded>}
+      {url !== undefined && <Loaded resource={plan}>{(planned) => <ReassignmentPreview moves={planned} />}</Loaded>}
     </ChangeDialog>
   );
 }
@@ -169,7 +169,7 @@ function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps
   );
 }
 
-const COLUMNS: readonly Column<PlannedMove>[] = [
+const COLUMNS: readonly Column<PlannedReassignment>[] = [
   { id: 'move-partition', title: 'Partition', width: '6rem', render: ({ partition }) => partition },
   { id: 'move-from', title: 'Replicas now', render: ({ replicas }) => replicas.join(', ') },
   { id: 'move-to', title: 'After', render: ({ target }) => target.join(', ') },
@@ -183,7 +183,7 @@ const COLUMNS: readonly Column<PlannedMove>[] = [
   },
 ];
 
-function MovePreview({ moves }: { moves: readonly PlannedMove[] }) {
+function ReassignmentPreview({ moves }: { moves: readonly PlannedReassignment[] }) {
   if (moves.length === 0) return <p role="status">The replicas are already assigned this way.</p>;
   return (
     <PreviewTable
@@ -195,6 +195,6 @@ function MovePreview({ moves }: { moves: readonly PlannedMove[] }) {
   );
 }
 
-function dropsReplicas({ replicas, target }: PlannedMove): boolean {
+function dropsReplicas({ replicas, target }: PlannedReassignment): boolean {
   return target.length < replicas.length;
 }

@@ -6,7 +6,7 @@ import { compactedTopic, deleteKey } from '../state/topics.ts';
 import type { Action } from './action.ts';
 import { SEVERAL } from './disks.ts';
 
-export const MOVE_ACTIONS: readonly Action[] = [
+export const REASSIGNMENT_ACTIONS: readonly Action[] = [
   {
     name: 'a broker is cordoned and drained, and its successor is killed',
     needs: REPLICATED,

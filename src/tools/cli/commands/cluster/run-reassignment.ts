@@ -10,11 +10,11 @@ import { Admin } from '../../../../client/public/admin/admin.ts';
 import { type ClusterState, readClusterState } from '../../../../client/public/admin/cluster-state.ts';
 import {
   bytesToCopy,
-  cancelMoves,
-  type MovePlan,
+  cancelAllReassignments,
+  type ReassignmentPlan,
   removeThrottle,
-  startMoves,
-} from '../../../../client/public/admin/replica-moves.ts';
+  startReassignments,
+} from '../../../../client/public/admin/reassignment-plan.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../../../common/base/units.ts';
 import {
@@ -33,7 +33,7 @@ import { formatBytes, formatCounted } from '../../output/progress.ts';
 import { beforeCopies, checkExcluded, enabledBalancer, ongoingBeside } from './beside-balancer.ts';
 import { watchReassignments } from './watch-reassignments.ts';
 
-export interface MoveOptions extends ClientOptions {
+export interface ReassignmentOptions extends ClientOptions {
   readonly execute: boolean;
   readonly dryRun: boolean;
   /** Only `reassign` can remove replicas. */
@@ -45,9 +45,9 @@ export interface MoveOptions extends ClientOptions {
 }
 
 /** `drainedId` is the broker being drained, if any. */
-export async function moveReplicas(
-  options: MoveOptions,
-  planMoves: (state: ClusterState) => MovePlan,
+export async function runReassignment(
+  options: ReassignmentOptions,
+  planReassignments: (state: ClusterState) => ReassignmentPlan,
   drainedId?: BrokerId,
 ): Promise<void> {
   const throttle = options.throttle === undefined ? undefined : byteCount('--throttle', options.throttle);
@@ -59,7 +59,7 @@ export async function moveReplicas(
     await checkExcluded(admin, balancer, { id: drainedId, executes: options.execute });
   const { all, ofOperators: ongoing } = await ongoingBeside(cluster, admin, balancer !== undefined);
   // Watch only our own moves: the balancer keeps starting new ones, so watching them all might never end.
-  const watch = (own: readonly TopicPartition[]) => watchUntilMoved(cluster, drainedId, balancer && own);
+  const watch = (own: readonly TopicPartition[]) => watchUntilReassigned(cluster, drainedId, balancer && own);
   if (ongoing.length > 0) {
     checkFollowing(ongoing.length, options);
     // A dry run must not watch, because watching ends by removing the throttle and running an election.
@@ -72,7 +72,7 @@ export async function moveReplicas(
   if (drainedId !== undefined && !isKnownBroker(state, drainedId)) {
     throw new SluiceError('BROKER_NOT_AVAILABLE', `there is no broker ${drainedId}`);
   }
-  const plan = planMoves(state);
+  const plan = planReassignments(state);
   checkStuckPartitions(plan, drainedId);
   printPlan(plan, options);
   const { moves, directories = [] } = plan;
@@ -85,14 +85,14 @@ export async function moveReplicas(
     if (moves.length + directories.length > 0) printMessage(planMessage(options));
     return;
   }
-  await startMoves(admin, plan, { throttle, brokers: state.brokers, onOutcomes: reportFailures });
+  await startReassignments(admin, plan, { throttle, brokers: state.brokers, onOutcomes: reportFailures });
   if (options.watch) await watch(moves);
   else if (moves.length > 0) printMessage('The reassignment has started. Run the command with --watch to follow it.');
   else if (drainedId !== undefined) await checkDrained(admin, drainedId);
 }
 
 /** A new plan would conflict with the reassignment in progress, so the command either watches that one or fails. */
-function checkFollowing(count: number, options: MoveOptions): void {
+function checkFollowing(count: number, options: ReassignmentOptions): void {
   printMessage(`${formatCounted(count, 'partition')} ${count === 1 ? 'is' : 'are'} already being reassigned`);
   if (!options.watch) {
     throw new SluiceError('REASSIGNMENT_IN_PROGRESS', 'another reassignment is in progress', {
@@ -115,7 +115,7 @@ const PLAN_FLAGS = {
   fromFile: '--from-file',
 };
 
-function givenFlags(options: MoveOptions, flags: Readonly<Record<string, string>>): string {
+function givenFlags(options: ReassignmentOptions, flags: Readonly<Record<string, string>>): string {
   return Object.entries(options)
     .filter(([name, value]) => name in flags && (Array.isArray(value) ? value.length > 0 : Boolean(value)))
     .map(([name]) => flags[name])
@@ -135,7 +135,7 @@ async function throttleRunning(admin: Admin, ongoing: readonly OngoingReassignme
     bytes: undefined,
   }));
   const { brokers } = await admin.describeCluster();
-  await startMoves(admin, { moves, stuck: [] }, { throttle, brokers, onOutcomes: reportFailures });
+  await startReassignments(admin, { moves, stuck: [] }, { throttle, brokers, onOutcomes: reportFailures });
   printMessage(`the throttle is now ${formatBytes(throttle)}/s`);
 }
 
@@ -154,7 +154,7 @@ function checkStuckPartitions({ stuck }: RebalancePlan, drainedId: BrokerId | un
 
 const PLAN_COLUMNS = ['topic', 'partition', 'replicas', 'target', 'bytes'];
 
-function printPlan({ moves }: RebalancePlan, { json }: MoveOptions): void {
+function printPlan({ moves }: RebalancePlan, { json }: ReassignmentOptions): void {
   const totalBytes = moves.reduce((sum, move) => sum + (bytesToCopy(move) ?? 0), 0);
   const unknown = new Set(moves.filter((move) => bytesToCopy(move) === undefined));
   if (json) {
@@ -185,7 +185,7 @@ function printPlan({ moves }: RebalancePlan, { json }: MoveOptions): void {
 }
 
 /** Waits for the reassignment, then removes the throttle and elects the preferred leaders. */
-async function watchUntilMoved(
+async function watchUntilReassigned(
   cluster: Cluster,
   drainedId: BrokerId | undefined,
   only: readonly TopicPartition[] | undefined,
@@ -219,12 +219,12 @@ async function checkDrained(admin: Admin, id: BrokerId): Promise<void> {
   reportError(new SluiceError('BROKER_NOT_DRAINED', message, { remedy }));
 }
 
-async function cancelReassignments(admin: Admin, options: MoveOptions): Promise<void> {
+async function cancelReassignments(admin: Admin, options: ReassignmentOptions): Promise<void> {
   const { json } = options;
   const unused = givenFlags(options, { throttle: '--throttle', watch: '--watch', ...PLAN_FLAGS });
   if (unused !== '') printMessage(`ignoring ${unused}: --cancel stops all reassignments and removes the throttle`);
   if (!(await approve(options, () => planCancellation(admin), 'never'))) return;
-  const outcomes = await cancelMoves(admin);
+  const outcomes = await cancelAllReassignments(admin);
   if (outcomes.length === 0 && !json) printMessage('no reassignment is in progress');
   else {
     const columns = ['topic', 'partition', 'cancelled'];

@@ -3,15 +3,15 @@ import type { BrokerId, TopicPartition } from '../../../common/base/units.ts';
 import type { ReplicaMove } from '../../admin/brokers.ts';
 import type { ConfigChange } from '../../admin/configs.ts';
 import { allOrThrow, type Outcome } from '../../admin/outcome.ts';
-import type { PlannedMove, RebalancePlan } from '../../admin/rebalance-plan.ts';
+import type { PlannedReassignment, RebalancePlan } from '../../admin/rebalance-plan.ts';
 import type { Admin } from './admin.ts';
 
-export interface MovePlan extends RebalancePlan {
+export interface ReassignmentPlan extends RebalancePlan {
   /** The log directories in which brokers put the new replicas. */
   readonly directories?: readonly ReplicaMove[];
 }
 
-export interface MoveSettings {
+export interface ReassignmentSettings {
   /** Bytes per second for each of `brokers` that is not fenced. Undefined sets no limit. */
   readonly throttle: number | undefined;
   readonly brokers: readonly { readonly id: BrokerId; readonly fenced?: boolean }[];
@@ -26,7 +26,11 @@ const LEADERS = 'leader.replication.throttled.replicas';
 const FOLLOWERS = 'follower.replication.throttled.replicas';
 
 /** The controller stores the progress. Call `removeThrottle` when no reassignment is left. */
-export async function startMoves(admin: Admin, plan: MovePlan, settings: MoveSettings): Promise<void> {
+export async function startReassignments(
+  admin: Admin,
+  plan: ReassignmentPlan,
+  settings: ReassignmentSettings,
+): Promise<void> {
   const { moves, directories = [] } = plan;
   const { throttle, onOutcomes } = settings;
   // A broker remembers the directory for a replica that it does not have yet, although it answers REPLICA_NOT_AVAILABLE.
@@ -40,7 +44,7 @@ export async function startMoves(admin: Admin, plan: MovePlan, settings: MoveSet
 }
 
 /** Cancels all reassignments in progress and removes the throttle. */
-export async function cancelMoves(admin: Admin): Promise<Outcome<TopicPartition>[]> {
+export async function cancelAllReassignments(admin: Admin): Promise<Outcome<TopicPartition>[]> {
   const ongoing = await admin.ongoingReassignments();
   const outcomes = await admin.reassignPartitions(ongoing.map((each) => ({ ...each, replicas: null })));
   await removeThrottle(admin);
@@ -48,15 +52,15 @@ export async function cancelMoves(admin: Admin): Promise<Outcome<TopicPartition>
 }
 
 /** The brokers that have to copy the partition. */
-export function newReplicas({ replicas, target }: Pick<PlannedMove, 'replicas' | 'target'>): BrokerId[] {
+export function newReplicas({ replicas, target }: Pick<PlannedReassignment, 'replicas' | 'target'>): BrokerId[] {
   return target.filter((id) => !replicas.includes(id));
 }
 
 /** Throttles only the replicas that take part: existing ones as leaders, new ones as followers. */
 async function setThrottle(
   admin: Admin,
-  moves: readonly PlannedMove[],
-  { throttle, brokers }: MoveSettings,
+  moves: readonly PlannedReassignment[],
+  { throttle, brokers }: ReassignmentSettings,
 ): Promise<void> {
   const rates = Object.fromEntries(RATES.map((name) => [name, String(throttle)]));
   const changes: ConfigChange[] = brokers
@@ -97,7 +101,7 @@ export async function removeThrottle(admin: Admin): Promise<void> {
 }
 
 /** Undefined if the move copies a partition of unknown size. */
-export function bytesToCopy(move: PlannedMove): number | undefined {
+export function bytesToCopy(move: PlannedReassignment): number | undefined {
   const copies = newReplicas(move).length;
   if (copies === 0) return 0;
   return move.bytes === undefined ? undefined : move.bytes * copies;
