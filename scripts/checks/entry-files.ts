@@ -85,7 +85,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     quorums/raft/stored-log quorums/raft/voters quorums/snapshot-file quorums/zookeeper/ensemble-health
     quorums/zookeeper/quorum-options quorums/zookeeper/zookeeper-quorum`,
   'server/mirror': `parts control/commands control/coordinator control/frames control/peers control/store
-    control/switch-notes fetch/mirror-fetcher-manager follow/following source/open-source`,
+    control/cutover-notes fetch/mirror-fetcher-manager follow/following source/open-source`,
   'server/node': `check-start live-config node backups/own-transport http/broker-status http/http-address
     http/node-http http/routes identity/node-directories identity/node-settings identity/older-metadata`,
   'server/object-store': `object-store open-object-store operations store-url credentials/msk-hosts

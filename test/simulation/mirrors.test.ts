@@ -1,9 +1,9 @@
-/** Promotions and failovers with a fault at each step; see mirror-switch.ts. SLUICE_TRACE=1 prints all events. */
+/** Promotions and failovers with a fault at each step; see mirror-cutover.ts. SLUICE_TRACE=1 prints all events. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { atDepth, firstSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { drawLayout, formatLayout, type LayoutChoices } from '../harness/cluster/layouts.ts';
-import { simulateStuckFailover, simulateSwitch, VICTIMS } from './mirror-switch.ts';
+import { simulateCutover, simulateStuckFailover, VICTIMS } from './mirror-cutover.ts';
 
 const SEEDS = atDepth({ quick: 1, thorough: 10 });
 const LAYOUTS: LayoutChoices = { nodes: ['one-voter', 'combined', 'dedicated', 'zookeeper'], origin: ['founded'] };
@@ -24,7 +24,7 @@ for (const [index, { kind, victim }] of CASES.entries()) {
         else if (/ -- | error |mirror/i.test(line)) lines.push(line);
       };
       try {
-        const moments = await simulateSwitch({ seed, layout, kind, victim, print });
+        const moments = await simulateCutover({ seed, layout, kind, victim, print });
         assert.deepEqual(moments.toSorted(), MOMENTS[kind].toSorted());
       } catch (cause) {
         const head = `${cause}\nSLUICE_SEED=${round} repeats this: ${formatLayout(layout)}`;

@@ -22,8 +22,8 @@ import type { CallSettings } from './with-controller.ts';
 
 /** A dedicated connection, because a call can block on the source cluster and must not delay other requests. */
 const CONNECTION = 'mirrors';
-const SWITCH_POLL_MS = 200;
-const DEFAULT_SWITCH_TIMEOUT_MS = 300_000;
+const CUTOVER_POLL_MS = 200;
+const DEFAULT_CUTOVER_TIMEOUT_MS = 300_000;
 
 export function callMirrors<Action extends keyof MirrorCalls>(
   cluster: Cluster,
@@ -126,14 +126,14 @@ export async function verifyMirror(
  * Runs a promotion or failover, which continues on the brokers even if the caller stops waiting. If the coordinator
  * rejects it, a dry run returns the reason and a real run throws.
  */
-export async function switchMirror(
+export async function runMirrorCutover(
   cluster: Cluster,
   kind: MirrorSwitch['kind'],
   name: string,
   { signal, ...options }: MirrorSwitchOptions & CallSettings,
 ): Promise<MirrorSwitch> {
   const { clock, random } = cluster.dependencies;
-  const timeoutMs = options.timeoutMs ?? DEFAULT_SWITCH_TIMEOUT_MS;
+  const timeoutMs = options.timeoutMs ?? DEFAULT_CUTOVER_TIMEOUT_MS;
   const request = { ...options, timeoutMs, name, id: newUuid(random) };
   // Outwait the coordinator: it rejects an overdue promotion with a reason that is more useful than a timeout.
   const deadlineMs = clock.monotonicMs() + timeoutMs + cluster.options.operationTimeoutMs;
@@ -150,6 +150,6 @@ export async function switchMirror(
         },
       );
     }
-    await sleep(clock, SWITCH_POLL_MS, { signals: [signal, cluster.closing] });
+    await sleep(clock, CUTOVER_POLL_MS, { signals: [signal, cluster.closing] });
   }
 }

@@ -70,10 +70,10 @@ export interface MirrorDefinition {
   /** All topics have been cut over, so nothing is mirrored any more. */
   readonly isFinished: boolean;
   /** The current or most recent promotion or failover. */
-  readonly switch: Switch | null;
+  readonly switch: Cutover | null;
 }
 
-export interface Switch {
+export interface Cutover {
   readonly id: string;
   readonly kind: 'promote' | 'failover';
   /** Patterns. Empty for all topics. */
@@ -136,7 +136,7 @@ export interface TopicOrigin {
   readonly previousSwitchId?: string | undefined;
   /** From the failback that preceded this cutover, for replicas that have been offline since then. */
   readonly savedEpochs?: readonly number[] | undefined;
-  readonly kind: Switch['kind'];
+  readonly kind: Cutover['kind'];
   readonly sourceClusterId: string;
   readonly sourceTopicId: Uuid;
   /** By partition: the first offset that was not copied. */
@@ -184,12 +184,12 @@ export function isRepartitionTopic(name: string): boolean {
   return name.endsWith('-repartition');
 }
 
-export function isRunning(change: Switch | null): boolean {
+export function isRunning(change: Cutover | null): boolean {
   return change !== null && change.step !== 'done' && change.step !== 'refused';
 }
 
 /** Whether its topics may already have become writable. */
-export function isIrrevocable(change: Switch | null): boolean {
+export function isIrrevocable(change: Cutover | null): boolean {
   return change?.step === 'sealing' || change?.step === 'opening' || change?.step === 'done';
 }
 

@@ -15,9 +15,9 @@ import type { MetadataImage } from '../metadata/image.ts';
 import { mirrorNames } from '../metadata/mirrors.ts';
 import { Commands } from '../mirror/control/commands.ts';
 import { Coordinator } from '../mirror/control/coordinator.ts';
+import { CutoverNotes } from '../mirror/control/cutover-notes.ts';
 import { Peers } from '../mirror/control/peers.ts';
 import { type AskController, Store } from '../mirror/control/store.ts';
-import { SwitchNotes } from '../mirror/control/switch-notes.ts';
 import { MirrorFetcherManager } from '../mirror/fetch/mirror-fetcher-manager.ts';
 import type { MirrorContext, PartitionReport } from '../mirror/parts.ts';
 import { openSource } from '../mirror/source/open-source.ts';
@@ -45,8 +45,8 @@ export function runMirrors(node: NodeContext, core: MirrorCore) {
   const shared = { brokerId, clock, logger, image, stopping: stop.signal };
   const askController: AskController = (request) => core.controllerGateway.request(sluiceAlterMirror, request);
   const directories = () => node.logs.directories().flatMap(({ path, online }) => (online ? [path] : []));
-  const switches = new SwitchNotes({ directories, fileSystem: node.fileSystem, logger });
-  const store = new Store({ ...shared, askController, switchRevisions: switches.atStart, writer: newUuid(random) });
+  const cutovers = new CutoverNotes({ directories, fileSystem: node.fileSystem, logger });
+  const store = new Store({ ...shared, askController, cutoverRevisions: cutovers.atStart, writer: newUuid(random) });
   const outward: ClientDependencies = { clock, random, connect: connectorOf({ clock, transport }) };
   const tokenEndpoints = node.config().get('sluice.mirror.token.endpoints');
   const context: MirrorContext = {
@@ -74,7 +74,7 @@ export function runMirrors(node: NodeContext, core: MirrorCore) {
   const control = { ...context, ...shared, store, peers, openLocal, following: createFollowing(node, core) };
   const coordinator = new Coordinator(control);
   const onMetadataUpdate = (): void => {
-    for (const mirror of mirrorNames(image()).flatMap((name) => store.definition(name) ?? [])) switches.note(mirror);
+    for (const mirror of mirrorNames(image()).flatMap((name) => store.definition(name) ?? [])) cutovers.note(mirror);
     fetcherManager.onMetadataUpdate();
     coordinator.onMetadataUpdate();
   };

@@ -68,7 +68,14 @@ import type {
   MirrorVerifyOptions,
   NewMirror,
 } from '../../admin/mirror-types.ts';
-import { alterMirror, callMirrors, createMirror, planMirror, switchMirror, verifyMirror } from '../../admin/mirrors.ts';
+import {
+  alterMirror,
+  callMirrors,
+  createMirror,
+  planMirror,
+  runMirrorCutover,
+  verifyMirror,
+} from '../../admin/mirrors.ts';
 import { allOrThrow, type Outcome } from '../../admin/outcome.ts';
 import {
   type DeletedRecords,
@@ -135,7 +142,7 @@ import { type DeadLetterList, type ListDeadLettersSettings, listDeadLetters } fr
 import { type CreateQueueOptions, describeQueue, type QueueDescription } from '../../queue/admin/queues.ts';
 import { type RedriveRequest, type RedriveResult, redriveDeadLetters } from '../../queue/admin/redrive.ts';
 import * as check from './admin-arguments.ts';
-import { mirrorChange, newMirror, switchSettings, verifySettings } from './mirror-arguments.ts';
+import { cutoverSettings, mirrorChange, newMirror, verifySettings } from './mirror-arguments.ts';
 
 type TopicChangeSettings = ChangeSettings & QuotaSettings;
 type TopicDeletionSettings = CallSettings & QuotaSettings;
@@ -736,11 +743,11 @@ export class Admin implements MirrorAdmin {
   }
 
   async promoteMirror(name: string, settings?: MirrorSwitchOptions & CallSettings): Promise<MirrorSwitch> {
-    return switchMirror(this.#cluster, 'promote', checked('name', name, text), switchSettings(settings));
+    return runMirrorCutover(this.#cluster, 'promote', checked('name', name, text), cutoverSettings(settings));
   }
 
   async failOverMirror(name: string, settings?: MirrorSwitchOptions & CallSettings): Promise<MirrorSwitch> {
-    return switchMirror(this.#cluster, 'failover', checked('name', name, text), switchSettings(settings));
+    return runMirrorCutover(this.#cluster, 'failover', checked('name', name, text), cutoverSettings(settings));
   }
 
   async deleteMirror(name: string, settings?: CallSettings): Promise<void> {

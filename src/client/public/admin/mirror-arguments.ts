@@ -73,7 +73,7 @@ export const verifySettings = settings<MirrorVerifyOptions & CallSettings>({
   topics: names,
   full: flag,
 });
-export const switchSettings = settings<MirrorSwitchOptions & CallSettings>({
+export const cutoverSettings = settings<MirrorSwitchOptions & CallSettings>({
   signal: abortSignal,
   topics: names,
   dryRun: flag,

@@ -26,7 +26,7 @@ export async function planMirrorChange(
 }
 
 /** An empty `topics` selects all of the mirror's topics. */
-export function planMirrorSwitch(name: string, topics: readonly string[], dryRun: MirrorSwitch): Plan {
+export function planMirrorCutover(name: string, topics: readonly string[], dryRun: MirrorSwitch): Plan {
   const loss = dryRun.kind === 'failover' ? ', without the records that only the source has' : '';
   return {
     action: `stop mirroring ${topics.join(', ') || `all topics of ${name}`} permanently${loss}`,

@@ -14,7 +14,7 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import type { SluiceMirrorsRequest, SluiceMirrorsResponse } from '../../../common/protocol/apis/sluice-mirrors.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { hasSecret, isRunning, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
+import { type Cutover, hasSecret, isRunning, type MirrorDefinition } from '../../config/mirrors.ts';
 import { mirrorNames, whyNoMirrors } from '../../metadata/mirrors.ts';
 import { failureOf } from '../../system/problem.ts';
 import { deletedAtSource } from '../follow/deleted-records.ts';
@@ -26,15 +26,15 @@ import { planWayBack } from '../reverse/way-back.ts';
 import { notesOfChange, withAdditions } from './additions.ts';
 import { type Call, readCall } from './call-bodies.ts';
 import type { Coordinator } from './coordinator.ts';
+import { byPartition, idsOf, Rejection, silentBroker, topicsOfCutover, whyNoCutover } from './cutover-topics.ts';
 import { failure, success } from './frames.ts';
 import { type Control, type Job, openJob } from './job.ts';
 import { liveSourceNotes } from './live-source.ts';
 import { mirroringBrokers } from './peers.ts';
 import { quietEnds } from './promotion.ts';
-import { byPartition, idsOf, Rejection, silentBroker, topicsOfSwitch, whyNoSwitch } from './switch-topics.ts';
-import { descriptionOf, summaryOf, switchOf, textOfProblems } from './views.ts';
+import { cutoverOf, descriptionOf, summaryOf, textOfProblems } from './views.ts';
 
-const DEFAULT_SWITCH_MS = 300_000;
+const DEFAULT_CUTOVER_MS = 300_000;
 const CONTACT_MS = 8000;
 /** An unreachable source must not delay a change that does not depend on it. */
 const CHECK_NAMES_MS = 3000;
@@ -81,8 +81,8 @@ export class Commands {
       return { ...failure(ErrorCode.NOT_COORDINATOR, 'this broker is not the mirror coordinator'), coordinator };
     try {
       const call = readCall(action, body);
-      const isSwitch = call.action === 'promote' || call.action === 'failover';
-      const isRepeated = isSwitch && this.#find(call.body.name).switch?.id === call.body.id;
+      const isCutover = call.action === 'promote' || call.action === 'failover';
+      const isRepeated = isCutover && this.#find(call.body.name).switch?.id === call.body.id;
       const result = await this.#run(call);
       return { ...success(Buffer.from(JSON.stringify(result ?? null))), coordinator, isRepeated };
     } catch (error) {
@@ -117,17 +117,17 @@ export class Commands {
       case 'alter':
         return this.#alter(this.#find(body.name), body);
       case 'pause':
-        return this.#save(withoutSwitch(this.#findActive(body.name)), { isPaused: true });
+        return this.#save(withoutCutover(this.#findActive(body.name)), { isPaused: true });
       case 'resume':
-        return this.#resume(withoutSwitch(this.#findActive(body.name)));
+        return this.#resume(withoutCutover(this.#findActive(body.name)));
       case 'verify':
         return this.#withJob(this.#find(body.name), undefined, (job) => control.following.verify(job, body));
       case 'promote':
-        return this.#withNotes(this.#find(body.name), await this.#switch(action, body));
+        return this.#withNotes(this.#find(body.name), await this.#cutover(action, body));
       case 'failover':
-        return this.#withLiveSource(this.#find(body.name), await this.#switch(action, body));
+        return this.#withLiveSource(this.#find(body.name), await this.#cutover(action, body));
       case 'delete':
-        return this.#delete(withoutSwitch(this.#find(body.name)));
+        return this.#delete(withoutCutover(this.#find(body.name)));
     }
   }
 
@@ -247,7 +247,7 @@ export class Commands {
         );
     }
     const schemas = registry === undefined ? mirror.schemas : 'registry';
-    if (schemas !== mirror.schemas) withoutSwitch(this.#findActive(mirror.name));
+    if (schemas !== mirror.schemas) withoutCutover(this.#findActive(mirror.name));
     if (schemas !== mirror.schemas || !isDeepStrictEqual(login.registry, storedRegistry))
       await this.#checkRegistry({ ...mirror, from, schemas }, login);
     const groups = change.forgetsEmptyGroups
@@ -263,7 +263,7 @@ export class Commands {
   }
 
   async #groupsWithOffsets(mirror: MirrorDefinition, login: MirrorLogin): Promise<readonly string[]> {
-    const { groups = [] } = withoutSwitch(this.#findActive(mirror.name));
+    const { groups = [] } = withoutCutover(this.#findActive(mirror.name));
     const { empty } = await this.#withJob(mirror, login, (job) => findEmptyGroups(job, groups));
     return groups.filter((id) => !empty.includes(id));
   }
@@ -271,7 +271,7 @@ export class Commands {
   /** Runs the same checks as `create`, but only on the additions. */
   async #checkAdditions(next: MirrorDefinition, change: MirrorChange, login: MirrorLogin): Promise<void> {
     const { store, image } = this.#control;
-    const mirror = withoutSwitch(this.#findActive(next.name));
+    const mirror = withoutCutover(this.#findActive(next.name));
     const { addTopics: topics = [], addGroups: groups = [] } = change;
     const existing = [...image().topics.byName.keys()].find((name) => {
       const { state, origin } = store.topic(name)!;
@@ -330,25 +330,25 @@ export class Commands {
     await store.remove(paused);
   }
 
-  async #switch(kind: Switch['kind'], request: MirrorCalls['promote'][0]): Promise<MirrorSwitch> {
+  async #cutover(kind: Cutover['kind'], request: MirrorCalls['promote'][0]): Promise<MirrorSwitch> {
     const control = this.#control;
-    const { name, id, topics = [], timeoutMs = DEFAULT_SWITCH_MS } = request;
+    const { name, id, topics = [], timeoutMs = DEFAULT_CUTOVER_MS } = request;
     if (this.#find(name).switch?.id === id) return this.#progressOf(this.#find(name));
-    const earlier = this.#earlierSwitch(this.#find(name), kind, id);
+    const earlier = this.#earlierCutover(this.#find(name), kind, id);
     if (earlier !== undefined) return earlier;
     const mirror = this.#findActive(name);
-    if (kind === 'promote') withoutSwitch(mirror);
+    if (kind === 'promote') withoutCutover(mirror);
     const step = kind === 'promote' ? 'draining' : 'stopping';
     const deadline = control.clock.wallMs() + timeoutMs;
     const replaced = isRunning(mirror.switch) ? idsOf(mirror.switch!).slice(0, MAX_REPLACED) : [];
-    const change: Switch = { id, kind, topics, step, deadline, refusal: null, replaced };
+    const change: Cutover = { id, kind, topics, step, deadline, refusal: null, replaced };
     const refusal =
-      whyNoSwitch(control, mirror, change) ??
+      whyNoCutover(control, mirror, change) ??
       (request.dryRun && kind === 'promote' ? await this.#rehearse(mirror, change) : undefined);
     if (refusal !== undefined) return { id, kind, step: 'refused', refusal, topics: [] };
     if (!request.dryRun) await control.store.save(mirror, { switch: change });
     return {
-      ...switchOf(control, mirror, change, await this.#reports(mirror)),
+      ...cutoverOf(control, mirror, change, await this.#reports(mirror)),
       step: request.dryRun ? 'planned' : step,
     };
   }
@@ -391,20 +391,20 @@ export class Commands {
   }
 
   /** Returns the result of an earlier cutover, so that a client that is still polling does not start it again. */
-  #earlierSwitch(mirror: MirrorDefinition, kind: Switch['kind'], id: string): MirrorSwitch | undefined {
+  #earlierCutover(mirror: MirrorDefinition, kind: Cutover['kind'], id: string): MirrorSwitch | undefined {
     if (mirror.switch?.replaced?.includes(id)) {
       const refusal = `superseded by a later failover. To see its progress, run: sluice mirrors describe ${mirror.name}`;
       return { id, kind, step: 'refused', refusal, topics: [] };
     }
-    const ended: Switch = { id, kind, topics: [], step: 'done', deadline: 0, refusal: null };
-    const view = switchOf(this.#control, mirror, ended, new Map());
+    const ended: Cutover = { id, kind, topics: [], step: 'done', deadline: 0, refusal: null };
+    const view = cutoverOf(this.#control, mirror, ended, new Map());
     return view.topics.length > 0 ? view : undefined;
   }
 
-  async #rehearse(mirror: MirrorDefinition, change: Switch): Promise<string | undefined> {
+  async #rehearse(mirror: MirrorDefinition, change: Cutover): Promise<string | undefined> {
     try {
       await this.#withJob(mirror, undefined, (job) =>
-        quietEnds(job, change, topicsOfSwitch(job, mirror, change), { isRehearsal: true }),
+        quietEnds(job, change, topicsOfCutover(job, mirror, change), { isRehearsal: true }),
       );
       return undefined;
     } catch (error) {
@@ -414,14 +414,14 @@ export class Commands {
   }
 
   async #progressOf(mirror: MirrorDefinition): Promise<MirrorSwitch> {
-    const view = switchOf(this.#control, mirror, mirror.switch!, await this.#reports(mirror));
+    const view = cutoverOf(this.#control, mirror, mirror.switch!, await this.#reports(mirror));
     if (view.step !== 'done') return view;
     // A leader accepts writes only after it has seen that the cutover is complete.
     return (await silentBroker(this.#control, mirror)) === undefined ? view : { ...view, step: 'opening' };
   }
 }
 
-function withoutSwitch(mirror: MirrorDefinition): MirrorDefinition {
+function withoutCutover(mirror: MirrorDefinition): MirrorDefinition {
   if (!isRunning(mirror.switch)) return mirror;
   const kind = mirror.switch?.kind === 'promote' ? 'promotion' : 'failover';
   throw rejected(`a ${kind} is in progress. To see its status, run: sluice mirrors describe ${mirror.name}`);

@@ -10,11 +10,11 @@ import { failureOf, type Problem, type ProblemKind } from '../../system/problem.
 import { findLeftBehind } from '../follow/left-behind.ts';
 import type { LocalTopic } from '../parts.ts';
 import { advanceWayBack } from '../reverse/way-back.ts';
+import { continueTopics, runStep } from './cutover.ts';
 import { type Control, type Job, openJob } from './job.ts';
 import { LateCommits } from './late-commits.ts';
 import { LateWrites } from './late-writes.ts';
 import { mirroringBrokers } from './peers.ts';
-import { continueTopics, runStep } from './switch.ts';
 
 const FOLLOW_MS = 5000;
 const RETRY_MS = 500;
@@ -29,7 +29,7 @@ const NOT_FOLLOWING: ProblemKind = {
   summary: 'A mirror cannot synchronize some topics, groups, schemas or ACLs',
   remedy: 'The brokers keep retrying. Run "sluice mirrors describe" for details.',
 };
-const SLOW_SWITCH: ProblemKind = {
+const SLOW_CUTOVER: ProblemKind = {
   check: 'mirror-switch',
   severity: 'error',
   summary: 'A mirror promotion or failover is stalled',
@@ -53,7 +53,7 @@ const OTHER_BROKERS: ProblemKind = {
   summary: 'Mirroring has stopped because a broker cannot keep mirrored topics read-only',
   remedy: 'Upgrade that broker, or stop and unregister it.',
 };
-const FORGOTTEN_SWITCH: ProblemKind = {
+const FORGOTTEN_CUTOVER: ProblemKind = {
   check: 'mirror-older-metadata',
   severity: 'error',
   summary: 'A mirror is paused because the cluster metadata predates its last promotion or failover',
@@ -145,11 +145,11 @@ function problemsOf({ job: { mirror, image, clock }, beganMs, problems }: Run): 
       message: "the cluster metadata predates the mirror's last promotion or failover",
       remedy: `For each topic that was already promoted or failed over, run: sluice mirrors failover ${mirror.name} --topic TOPIC. If other topics remain, then run: sluice mirrors resume ${mirror.name}`,
     };
-    return [{ kind: FORGOTTEN_SWITCH, subject: `mirror ${mirror.name}`, failure }];
+    return [{ kind: FORGOTTEN_CUTOVER, subject: `mirror ${mirror.name}`, failure }];
   }
   const isSlow = clock.monotonicMs() - beganMs >= SLOW_STEP_MS;
   return [...problems]
-    .filter(([{ kind }]) => kind !== SLOW_SWITCH || isSlow)
+    .filter(([{ kind }]) => kind !== SLOW_CUTOVER || isSlow)
     .flatMap(([{ kind }, found]) =>
       found.map(({ subject, message, remedy }) => ({
         kind,
@@ -162,32 +162,33 @@ function problemsOf({ job: { mirror, image, clock }, beganMs, problems }: Run): 
 function* tasksOf(run: Run): Generator<Task> {
   const { job } = run;
   const { mirror, store } = job;
-  const isSwitching = isRunning(mirror.switch);
+  const isCuttingOver = isRunning(mirror.switch);
   const every = (pauseMs: number, work: () => Promise<void>): Task => ({
-    kind: isSwitching ? SLOW_SWITCH : NOT_FOLLOWING,
+    kind: isCuttingOver ? SLOW_CUTOVER : NOT_FOLLOWING,
     pauseMs: () => pauseMs,
     work: () => work().then(() => []),
   });
   const lateWrites = new LateWrites(job);
-  if (!isSwitching) yield { kind: LATE_WRITES, pauseMs: () => LATE_WRITES_MS, work: () => lateWrites.find() };
+  if (!isCuttingOver) yield { kind: LATE_WRITES, pauseMs: () => LATE_WRITES_MS, work: () => lateWrites.find() };
   const lateCommits = new LateCommits(job);
-  if (!isSwitching) yield { kind: LATE_COMMITS, pauseMs: () => LATE_WRITES_MS, work: () => lateCommits.find() };
-  if (!isSwitching && (!mirror.isPaused || mirror.isFinished)) yield every(LEFT_BEHIND_MS, () => updateLeftBehind(run));
+  if (!isCuttingOver) yield { kind: LATE_COMMITS, pauseMs: () => LATE_WRITES_MS, work: () => lateCommits.find() };
+  if (!isCuttingOver && (!mirror.isPaused || mirror.isFinished))
+    yield every(LEFT_BEHIND_MS, () => updateLeftBehind(run));
   if (mirror.isFinished) return;
   if (!store.isOwn(mirror)) return yield every(RETRY_MS, () => store.save(mirror, {}));
   if (mirror.maxBytesPerSecond !== null) yield every(RATE_MS, rateSharing(job));
-  if (isSwitching) yield every(RETRY_MS, () => runStep(job));
+  if (isCuttingOver) yield every(RETRY_MS, () => runStep(job));
   const mayMirror = (): boolean => !mirror.isPaused && whyNoMirrors(job.image()) === undefined;
   const isMirroring = ({ state }: LocalTopic): boolean => state?.phase === 'mirroring';
   const follow = async () => {
-    if (!isSwitching) await continueTopics(job, []);
-    if (!mayMirror() || (isSwitching && !store.topicsOf(mirror).some(isMirroring))) return [];
+    if (!isCuttingOver) await continueTopics(job, []);
+    if (!mayMirror() || (isCuttingOver && !store.topicsOf(mirror).some(isMirroring))) return [];
     const problems = await job.following.follow(job);
     run.followedAt = job.clock.wallMs();
     return problems;
   };
-  yield { kind: NOT_FOLLOWING, delayMs: isSwitching ? FOLLOW_MS : 0, pauseMs: () => FOLLOW_MS, work: follow };
-  if (!mirror.reverse || isSwitching) return;
+  yield { kind: NOT_FOLLOWING, delayMs: isCuttingOver ? FOLLOW_MS : 0, pauseMs: () => FOLLOW_MS, work: follow };
+  if (!mirror.reverse || isCuttingOver) return;
   yield {
     kind: NOT_FOLLOWING,
     pauseMs: () => (store.topicsOf(mirror).every(isMirroring) ? FOLLOW_MS : RETRY_MS),

@@ -15,15 +15,15 @@ import { holdsCopies, holdsScheduledJobs } from '../../../common/records/deliver
 import { factsIn } from '../../../common/records/fact-batch.ts';
 import { nameOf, partitionsOf } from '../../backup/job.ts';
 import { readerOf } from '../../backup/leader-log.ts';
-import type { Switch } from '../../config/mirrors.ts';
+import type { Cutover } from '../../config/mirrors.ts';
 import { resourceOfConfigKey } from '../../metadata/config-resource.ts';
 import { titleOf } from '../follow/group-scope.ts';
 import { attemptEach, hasCode, isDenied } from '../follow/problems.ts';
 import { movedGroups, readSourceCommits, type SourceCommits } from '../follow/source-commits.ts';
 import { selectsTopic } from '../follow/source-topics.ts';
 import type { LocalTopic, PartitionReport } from '../parts.ts';
+import { isInCutover, Rejection, reportsWhen, topicsOfCutover } from './cutover-topics.ts';
 import type { Job } from './job.ts';
-import { isInSwitch, Rejection, reportsWhen, topicsOfSwitch } from './switch-topics.ts';
 import { textOfProblems } from './views.ts';
 
 /** How long the source must go without new records or offset commits. */
@@ -35,18 +35,18 @@ const SOURCE_TIMEOUT_MS = 15_000;
 const MAX_LAST_ROUNDS = 3;
 const LAST_ROUND_PAUSE_MS = 1000;
 
-export async function drain(job: Job, change: Switch): Promise<void> {
+export async function drain(job: Job, change: Cutover): Promise<void> {
   // Rejects the promotion early if the source is unreachable.
   await sourceTopics(job);
   await job.following.follow(job);
-  const topics = topicsOfSwitch(job, job.mirror, change);
+  const topics = topicsOfCutover(job, job.mirror, change);
   await untilMirrored(job, topics, await quietEnds(job, change, topics));
 }
 
 /** Checks that the source is idle and returns its end offsets. Has no side effects, so a dry run uses it too. */
 export async function quietEnds(
   job: Job,
-  change: Switch,
+  change: Cutover,
   topics: readonly LocalTopic[],
   { isRehearsal = false } = {},
 ): Promise<FoundOffset[]> {
@@ -88,7 +88,7 @@ function lastCommitDueMs(job: Job, commits: SourceCommits, ends: readonly FoundO
 }
 
 /** Runs the final checks, once the topics are in the `stopping` phase. */
-export async function confirmPromotion(job: Job, change: Switch, topics: readonly LocalTopic[]): Promise<void> {
+export async function confirmPromotion(job: Job, change: Cutover, topics: readonly LocalTopic[]): Promise<void> {
   const stoppedReports = () =>
     reportsWhen(job, topics, (report) => {
       rejectFailed(report);
@@ -133,7 +133,7 @@ async function untilMirrored(job: Job, topics: readonly LocalTopic[], ends: read
  * Reads the end offsets only after the groups are known to be empty, so that they cover the job state records that
  * workers wrote.
  */
-async function checkedEnds(job: Job, change: Switch, topics: readonly LocalTopic[]): Promise<FoundOffset[]> {
+async function checkedEnds(job: Job, change: Cutover, topics: readonly LocalTopic[]): Promise<FoundOffset[]> {
   const difference = differenceOf(job, change, topics, await sourceTopics(job));
   if (difference !== undefined) throw new Rejection(difference);
   rejectProblems(await splitDeadLetters(job, topics));
@@ -189,7 +189,7 @@ async function sourceTopics({ source, signal, mirror }: Job) {
 
 function differenceOf(
   { store, mirror }: Job,
-  change: Switch,
+  change: Cutover,
   topics: readonly LocalTopic[],
   listed: Awaited<ReturnType<typeof sourceTopics>>,
 ): string | undefined {
@@ -206,7 +206,7 @@ function differenceOf(
   // Promoting the last topics finishes the mirror, so no selected topic may remain unmirrored.
   const isLast = topics.length === store.topicsOf(mirror).length;
   for (const [name, { isInternal }] of listed) {
-    if (isInternal || !selectsTopic(mirror, name) || !(isLast || isInSwitch(change, name))) continue;
+    if (isInternal || !selectsTopic(mirror, name) || !(isLast || isInCutover(change, name))) continue;
     const here = store.topic(name);
     if (here?.state?.mirrorId === mirror.id || here?.origin?.mirrorId === mirror.id) continue;
     return `${name} is not mirrored. Exclude it, or find the cause with: sluice mirrors describe ${mirror.name}`;

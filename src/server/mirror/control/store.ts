@@ -37,7 +37,7 @@ interface StoreDependencies {
    * For each mirror ID, the revision of its last cutover before this process started, as recorded in the log
    * directories.
    */
-  readonly switchRevisions?: ReadonlyMap<string, number>;
+  readonly cutoverRevisions?: ReadonlyMap<string, number>;
 }
 
 type Values = Partial<Record<Parameters<typeof mirrorKey>[1], string | null>>;
@@ -65,15 +65,15 @@ export class Store implements MirrorStore {
   definition(name: string): MirrorDefinition | undefined {
     return this.#read(mirrorKey(name, 'definition'), (text) => {
       const stored = parseStored<MirrorDefinition>(text);
-      if (stored === undefined || stored.isFinished || stored.revision >= this.#switchRevision(stored)) return stored;
+      if (stored === undefined || stored.isFinished || stored.revision >= this.#cutoverRevision(stored)) return stored;
       // The metadata predates the last cutover, so pause the mirror. The coordinator persists this when it takes over.
       const kept = isIrrevocable(stored.switch) ? stored.switch : null;
       return { ...stored, isPaused: true, hasForgottenSwitch: true, switch: kept };
     });
   }
 
-  #switchRevision({ id }: MirrorDefinition): number {
-    return this.#dependencies.switchRevisions?.get(id) ?? 0;
+  #cutoverRevision({ id }: MirrorDefinition): number {
+    return this.#dependencies.cutoverRevisions?.get(id) ?? 0;
   }
 
   login(name: string): MirrorLogin {
@@ -141,7 +141,7 @@ export class Store implements MirrorStore {
 
   /** Stores the next revision. Saving a mirror with revision 0 creates it. */
   save(mirror: MirrorDefinition, change: Partial<MirrorDefinition>, login?: MirrorLogin): Promise<void> {
-    const revision = Math.max(mirror.revision, this.#switchRevision(mirror)) + 1;
+    const revision = Math.max(mirror.revision, this.#cutoverRevision(mirror)) + 1;
     const writerSince = (this.isOwn(mirror) && mirror.writerSince) || revision;
     const next = { ...mirror, ...change, revision, writer: this.#dependencies.writer, writerSince };
     const values: Values = login === undefined ? {} : { secret: JSON.stringify(login) };

@@ -9,10 +9,10 @@ import type {
   MirrorSwitch,
 } from '../../../client/admin/mirror-types.ts';
 import { nameOf, partitionsOf } from '../../backup/job.ts';
-import { isRunning, MAX_LISTED, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
+import { type Cutover, isRunning, MAX_LISTED, type MirrorDefinition } from '../../config/mirrors.ts';
 import type { LocalTopic, PartitionReport } from '../parts.ts';
+import { idsOf, topicsOfCutover } from './cutover-topics.ts';
 import type { Control } from './job.ts';
-import { idsOf, topicsOfSwitch } from './switch-topics.ts';
 
 type Reports = ReadonlyMap<string, PartitionReport>;
 
@@ -104,14 +104,14 @@ export function descriptionOf(
     savedTails: mirrored.flatMap(({ name: topic, state }) =>
       state?.savedIn && control.store.topic(state.savedIn) ? [{ topic, savedIn: state.savedIn }] : [],
     ),
-    lastSwitch: mirror.switch && switchOf(control, mirror, mirror.switch, reports),
+    lastSwitch: mirror.switch && cutoverOf(control, mirror, mirror.switch, reports),
   };
 }
 
 /** The topic's end offsets, missing records and aborted transactions if it were cut over now. */
 export function outcomeOf(
   topic: LocalTopic,
-  { kind }: Switch,
+  { kind }: Cutover,
   reports: Reports,
 ): Omit<MirrorSwitch['topics'][number], 'name'> {
   const partitions = partitionViews([topic], reports);
@@ -139,9 +139,9 @@ export function outcomeOf(
   };
 }
 
-export function switchOf(control: Control, mirror: MirrorDefinition, change: Switch, reports: Reports): MirrorSwitch {
+export function cutoverOf(control: Control, mirror: MirrorDefinition, change: Cutover, reports: Reports): MirrorSwitch {
   const { id, kind, step, refusal } = change;
-  const pending = new Set(isRunning(change) ? topicsOfSwitch(control, mirror, change) : []);
+  const pending = new Set(isRunning(change) ? topicsOfCutover(control, mirror, change) : []);
   const topics = control.store.allTopics().flatMap((topic) => {
     const { name, origin } = topic;
     if (origin === undefined || !idsOf(change).includes(origin.switchId))

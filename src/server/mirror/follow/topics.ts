@@ -18,11 +18,11 @@ const METADATA_POLL_MS = 10;
 export async function followTopics(job: MirrorJob, source: SourceTopics, defaultReplicas: number): Promise<Problems> {
   const { local, signal, store } = job;
   const { missing, conflicts, emptySchemas } = await sortTopics(job, source);
-  if (emptySchemas !== undefined && !isSwitching(job, SCHEMAS_TOPIC))
+  if (emptySchemas !== undefined && !isCuttingOver(job, SCHEMAS_TOPIC))
     await store.changeTopics(job.mirror, [{ topic: emptySchemas, state: stateOf(job, source.get(SCHEMAS_TOPIC)!) }]);
   const { wanted, denied, failed } = await readConfigs(
     job,
-    missing.filter(({ name }) => !isSwitching(job, name)),
+    missing.filter(({ name }) => !isCuttingOver(job, name)),
   );
   const ofNew = await attemptEach(job, [...wanted.keys()], String, async (name) => {
     const found = source.get(name)!;
@@ -78,7 +78,7 @@ export function newTopic(job: MirrorJob, topic: TopicInfo, wanted: WantedConfigs
 async function grow(job: MirrorJob, topic: LocalTopic, source: SourceTopics): Promise<Problems> {
   const { name } = topic;
   const count = source.get(name)!.partitions.length;
-  if (count < topic.partitions || isSwitching(job, name)) return partitionDifference(topic, source);
+  if (count < topic.partitions || isCuttingOver(job, name)) return partitionDifference(topic, source);
   if (count > MAX_MIRRORED_PARTITIONS) return [tooManyPartitions(name)];
   const failures = failuresOf(await createPartitions(job.local, [{ name, count }], { signal: job.signal }));
   if (failures.length === 0) await untilKnown(job, source.get(name)!);
@@ -98,7 +98,7 @@ function stateOf({ mirror, clock }: MirrorJob, { id }: TopicInfo): MirroredTopic
   return { mirror: mirror.name, mirrorId: mirror.id, sourceTopicId: id, phase: 'mirroring', createdAt: clock.wallMs() };
 }
 
-function isSwitching({ mirror: { switch: running } }: MirrorJob, name: string): boolean {
+function isCuttingOver({ mirror: { switch: running } }: MirrorJob, name: string): boolean {
   if (running === null || !['stopping', 'sealing', 'opening'].includes(running.step)) return false;
   return running.topics.length === 0 || name === SCHEMAS_TOPIC || matchesAny(running.topics, name);
 }

@@ -14,7 +14,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { NameSelection, type SelectionOptions } from '../../input/name-selection.ts';
 import { formatTable, printJson, printLine } from '../../output/output.ts';
-import { printLeftBehind, printProblems, printRanges, printSwitch } from './display.ts';
+import { printCutover, printLeftBehind, printProblems, printRanges } from './display.ts';
 
 const PROGRESS = ['state', 'lagRecords', 'lagSeconds'];
 /** The mirror of a busy partition always lags slightly. */
@@ -45,7 +45,7 @@ export async function describeMirror(name: string, options: ClientOptions): Prom
   const { lastSwitch } = mirror;
   if (lastSwitch === null) return;
   printLine(`Last cutover: ${lastSwitch.kind}, ${lastSwitch.step}`);
-  printSwitch(lastSwitch);
+  printCutover(lastSwitch);
 }
 
 function printSettings(mirror: MirrorDescription): void {

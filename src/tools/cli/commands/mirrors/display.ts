@@ -26,7 +26,7 @@ export function printRanges(title: string, ranges: readonly MirrorRange[]): void
   printLine(`${title}\n${formatTable(rows, ['topic', 'partition', 'firstOffset', 'lastOffset'])}`);
 }
 
-export function printSwitch({ kind, topics, refusal, notes = [], leftBehind }: MirrorSwitch): void {
+export function printCutover({ kind, topics, refusal, notes = [], leftBehind }: MirrorSwitch): void {
   if (refusal !== null) printLine(`refused: ${visibleText(refusal)}`);
   if (topics.length === 0) return;
   const rows = topics.map(({ name, ends, missingRecords, completeAt }) => ({

@@ -23,7 +23,7 @@ const GROUP = [
   '--group <name>',
   'mirror this group even if the source cluster does not list it, as with inactive groups on Azure Event Hubs (repeatable)',
 ] as const;
-const SWITCHES = [
+const CUTOVERS = [
   [
     'promote',
     "cut over by copying the remaining records and making the mirrored topics writable; stop the source cluster's clients first",
@@ -125,10 +125,10 @@ export function addMirrorsCommand(program: Command): void {
   withTopics(add('verify <mirror>', 'compare the mirrored topics with the source; exits with code 1 if they differ'))
     .option('--full', 'compare all records instead of only those at the start and end of each partition', false)
     .action(lazy(async () => (await import('./describe.ts')).verifyMirror));
-  for (const [kind, description] of SWITCHES) {
+  for (const [kind, description] of CUTOVERS) {
     withTopics(addDestroyOptions(add(`${kind} <mirror>`, description)))
       .option('--wait <duration>', 'how long to wait for the cutover or failover to complete', '5m')
-      .action(lazy(async () => (await import('./switch.ts')).switchTopics.bind(undefined, kind)));
+      .action(lazy(async () => (await import('./cutover.ts')).runCutover.bind(undefined, kind)));
   }
   addDestroyOptions(
     add('delete <mirror>', 'delete a mirror that is no longer replicating any topics; the topics are kept'),

@@ -5,11 +5,11 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { nameOf, partitionsOf, someOf } from '../../backup/job.ts';
-import type { Switch, TopicOrigin, TopicPhase } from '../../config/mirrors.ts';
+import type { Cutover, TopicOrigin, TopicPhase } from '../../config/mirrors.ts';
 import type { LocalTopic, PartitionReport, TopicChange } from '../parts.ts';
+import { byPartition, pauseAfter, Rejection, silentBroker, topicsOfCutover, whyNotNow } from './cutover-topics.ts';
 import type { Job } from './job.ts';
 import { confirmPromotion, drain } from './promotion.ts';
-import { byPartition, pauseAfter, Rejection, silentBroker, topicsOfSwitch, whyNotNow } from './switch-topics.ts';
 import { outcomeOf } from './views.ts';
 
 const MAX_REJECTION_LENGTH = 1000;
@@ -19,7 +19,7 @@ const MAX_SEAL_WAIT_MS = 3000;
 export async function runStep(job: Job): Promise<void> {
   const { mirror, store } = job;
   const change = mirror.switch!;
-  let next: Switch;
+  let next: Cutover;
   try {
     next = { ...change, step: await workOn(job, change) };
   } catch (error) {
@@ -36,7 +36,7 @@ export async function runStep(job: Job): Promise<void> {
   });
 }
 
-function workOn(job: Job, change: Switch): Promise<Switch['step']> {
+function workOn(job: Job, change: Cutover): Promise<Cutover['step']> {
   if (change.step === 'sealing') return seal(job, change);
   if (change.step === 'opening') return open(job);
   const why = whyNotNow(job, job.mirror, change);
@@ -52,7 +52,7 @@ function workOn(job: Job, change: Switch): Promise<Switch['step']> {
   return withTimeout(job.clock, leftMs, change.step === 'draining' ? catchUp(job, change) : stop(job, change), giveUp);
 }
 
-async function catchUp(job: Job, change: Switch): Promise<Switch['step']> {
+async function catchUp(job: Job, change: Cutover): Promise<Cutover['step']> {
   await continueTopics(job, []);
   await drain(job, change);
   return 'stopping';
@@ -70,8 +70,8 @@ export function continueTopics(job: Job, except: readonly LocalTopic[]): Promise
   return job.store.changeTopics(job.mirror, changes);
 }
 
-async function stop(job: Job, change: Switch): Promise<Switch['step']> {
-  const selected = topicsOfSwitch(job, job.mirror, change);
+async function stop(job: Job, change: Cutover): Promise<Cutover['step']> {
+  const selected = topicsOfCutover(job, job.mirror, change);
   await continueTopics(job, selected);
   const changes = selected
     .filter(({ state }) => state!.switchId !== change.id && state!.phase !== 'sealing')
@@ -90,7 +90,7 @@ async function stop(job: Job, change: Switch): Promise<Switch['step']> {
  * Each topic advances independently, so that a partition with too few replicas does not keep the other topics
  * read-only.
  */
-async function seal(job: Job, change: Switch): Promise<Switch['step']> {
+async function seal(job: Job, change: Cutover): Promise<Cutover['step']> {
   const { mirror, store, clock } = job;
   // A broker on an older revision could still accept mirrored offsets for a group that has since advanced locally.
   const silent = await silentBroker(job, mirror);
@@ -119,7 +119,7 @@ async function seal(job: Job, change: Switch): Promise<Switch['step']> {
 function beginSealing(
   { mirror }: Job,
   topic: LocalTopic,
-  change: Switch,
+  change: Cutover,
   reports: ReadonlyMap<string, PartitionReport>,
 ): TopicChange {
   assert(topic.state!.phase === 'stopping', 'transactions are aborted only after mirroring of the topic has stopped');
@@ -141,7 +141,7 @@ function waitingFor(what: string): SluiceError {
   return new SluiceError('REQUEST_TIMED_OUT', `the promotion or failover is waiting for ${what}`);
 }
 
-async function open(job: Job): Promise<Switch['step']> {
+async function open(job: Job): Promise<Cutover['step']> {
   const sealed = inPhase(job, 'sealing');
   if (sealed.length === job.store.topicsOf(job.mirror).length) await job.following.release(job);
   await job.store.changeTopics(

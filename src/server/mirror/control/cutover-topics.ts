@@ -5,7 +5,7 @@ import { sleep } from '../../../common/base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../../../common/base/units.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { matchesAny, nameOf, partitionsOf } from '../../backup/job.ts';
-import { isRunning, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
+import { type Cutover, isRunning, type MirrorDefinition } from '../../config/mirrors.ts';
 import { NO_LEADER } from '../../metadata/image.ts';
 import { whyNoMirrors } from '../../metadata/mirrors.ts';
 import type { LocalTopic, MirrorContext, MirrorJob, PartitionReport } from '../parts.ts';
@@ -18,12 +18,12 @@ const POLL_MS_PER_REPORT = 0.1;
 /** Rejects a promotion or failover that has not yet reached the `sealing` step. */
 export class Rejection extends Error {}
 
-export function isInSwitch({ topics }: Switch, name: string): boolean {
+export function isInCutover({ topics }: Cutover, name: string): boolean {
   return topics.length === 0 || matchesAny(topics, name);
 }
 
 /** The cutover's ID, followed by the IDs of the cutovers that it superseded. */
-export function idsOf({ id, replaced = [] }: Switch): string[] {
+export function idsOf({ id, replaced = [] }: Cutover): string[] {
   return [id, ...replaced];
 }
 
@@ -31,14 +31,14 @@ export function idsOf({ id, replaced = [] }: Switch): string[] {
  * `_schemas` cuts over with the last topic, or both clusters would assign the same schema IDs. Topics that a superseded
  * cutover has started sealing are always included, because they cannot resume mirroring.
  */
-export function topicsOfSwitch(
+export function topicsOfCutover(
   { store }: MirrorContext,
   mirror: MirrorDefinition,
-  change: Switch,
+  change: Cutover,
 ): readonly LocalTopic[] {
   const all = store.topicsOf(mirror);
   const others = all.filter(({ name }) => name !== SCHEMAS_TOPIC);
-  const selected = others.filter(({ name, state }) => isInSwitch(change, name) || state?.phase === 'sealing');
+  const selected = others.filter(({ name, state }) => isInCutover(change, name) || state?.phase === 'sealing');
   return selected.length === others.length ? all : selected;
 }
 
@@ -47,9 +47,9 @@ export function byPartition(reports: readonly PartitionReport[]): ReadonlyMap<st
 }
 
 /** Returns the reason why the cutover cannot start, judging by the metadata alone. */
-export function whyNoSwitch(context: Control, mirror: MirrorDefinition, change: Switch): string | undefined {
+export function whyNoCutover(context: Control, mirror: MirrorDefinition, change: Cutover): string | undefined {
   const image = context.image();
-  const topics = topicsOfSwitch(context, mirror, change);
+  const topics = topicsOfCutover(context, mirror, change);
   // The command can be retried while it is running, even if some of its topics are already writable.
   const known = [
     ...topics,
@@ -71,9 +71,9 @@ export function whyNoSwitch(context: Control, mirror: MirrorDefinition, change: 
 }
 
 /** The subset of reasons that also abort a cutover in progress. */
-export function whyNotNow(context: MirrorContext, mirror: MirrorDefinition, change: Switch): string | undefined {
+export function whyNotNow(context: MirrorContext, mirror: MirrorDefinition, change: Cutover): string | undefined {
   const isPlanned = change.kind === 'promote';
-  const aligning = topicsOfSwitch(context, mirror, change).find(
+  const aligning = topicsOfCutover(context, mirror, change).find(
     ({ state }) =>
       (state?.phase === 'cutting' && !mirror.hasForgottenSwitch) || (isPlanned && state?.phase === 'saving'),
   );

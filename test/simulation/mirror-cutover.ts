@@ -10,11 +10,11 @@ import { SluiceError } from '../../src/common/base/errors.ts';
 import type { Random } from '../../src/common/base/random.ts';
 import { sleep } from '../../src/common/base/scheduling/waiting.ts';
 import {
+  type Cutover,
   MIRROR_CONFIG,
   type MirrorDefinition,
   type MirroredTopic,
   mirrorKey,
-  type Switch,
 } from '../../src/server/config/mirrors.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE, topicConfigsOf } from '../../src/server/metadata/image.ts';
 import { loadMirrorCode } from '../../src/server/node/mirrors.ts';
@@ -29,7 +29,7 @@ const MIRROR = 'old-site';
 const GROUP = 'billing';
 /** Of the group at the source, by partition. */
 const LAST_COMMIT = [2, 3, 4];
-const SWITCH_TIMEOUT_MS = 90_000;
+const CUTOVER_TIMEOUT_MS = 90_000;
 const TIMEOUT_MS = 120_000;
 /** Longer than the session of a broker, so that others take its work over. */
 const MIN_FREEZE_MS = 4000;
@@ -39,44 +39,44 @@ const WRITE_PAUSE_MS = 300;
 
 export const VICTIMS = ['leader', 'coordinator', 'controller'] as const;
 
-export interface SwitchOptions {
+export interface CutoverOptions {
   readonly seed: number;
   readonly layout: Layout;
-  readonly kind: Switch['kind'];
+  readonly kind: Cutover['kind'];
   readonly victim: (typeof VICTIMS)[number];
   readonly print: (line: string) => void;
 }
 
 /** Returns the steps of the switch and the phases of the topic at which a broker has failed. */
-export function simulateSwitch(options: SwitchOptions): Promise<string[]> {
+export function simulateCutover(options: CutoverOptions): Promise<string[]> {
   return withRun(options, (run) => run.simulate());
 }
 
-export function simulateStuckFailover(options: Omit<SwitchOptions, 'kind' | 'victim'>): Promise<void> {
+export function simulateStuckFailover(options: Omit<CutoverOptions, 'kind' | 'victim'>): Promise<void> {
   return withRun({ ...options, kind: 'failover', victim: 'leader' }, (run) => run.simulateStuckFailover());
 }
 
-async function withRun<Result>(options: SwitchOptions, work: (run: SwitchRun) => Promise<Result>): Promise<Result> {
+async function withRun<Result>(options: CutoverOptions, work: (run: CutoverRun) => Promise<Result>): Promise<Result> {
   // Simulated time would run on while a broker waits for this.
   await loadMirrorCode();
   const run = new ClusterRun({ ...options, brokers: 3 });
   try {
-    return await work(new SwitchRun(run, options));
+    return await work(new CutoverRun(run, options));
   } finally {
     run.close();
   }
 }
 
-class SwitchRun {
+class CutoverRun {
   readonly #run: ClusterRun;
-  readonly #options: SwitchOptions;
+  readonly #options: CutoverOptions;
   readonly #random: Random;
   readonly #source: SimulatedSource;
   readonly #seenImages = new WeakSet<MetadataImage>();
   readonly #moments = new Set<string>();
   #definition: MirrorDefinition | undefined;
 
-  constructor(run: ClusterRun, options: SwitchOptions) {
+  constructor(run: ClusterRun, options: CutoverOptions) {
     this.#run = run;
     this.#options = options;
     this.#random = run.world.randomFor('mirror');
@@ -99,7 +99,7 @@ class SwitchRun {
 
     const application = this.#moveApplication();
     application.catch((error: unknown) => run.world.unhandled.push(error));
-    await this.#switch();
+    await this.#cutover();
     const written = await this.#settled(application);
     await run.expectCalm();
     await run.world.runFor(AFTERMATH_MS);
@@ -222,10 +222,10 @@ class SwitchRun {
   }
 
   /** The command may give up while brokers are away, but the switch must end without it. */
-  async #switch(): Promise<void> {
+  async #cutover(): Promise<void> {
     const run = this.#run;
     const call = this.#options.kind === 'promote' ? 'promoteMirror' : 'failOverMirror';
-    await this.#settled(run.admin[call](MIRROR, { timeoutMs: SWITCH_TIMEOUT_MS })).catch((error: unknown) => {
+    await this.#settled(run.admin[call](MIRROR, { timeoutMs: CUTOVER_TIMEOUT_MS })).catch((error: unknown) => {
       if (!(error instanceof SluiceError && error.retriable)) throw error;
     });
     await run.expectSoon('the switch is done', () => this.#definition?.switch?.step === 'done');

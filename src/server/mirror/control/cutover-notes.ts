@@ -19,7 +19,7 @@ const LINE = /^([\w-]{1,64}) ([\w-]{1,64}) (\d{1,9})$/gm;
 /** Includes deleted mirrors. */
 const MAX_NOTES = 256;
 
-export class SwitchNotes {
+export class CutoverNotes {
   /** The revisions recorded before startup, keyed by mirror ID. */
   readonly atStart: ReadonlyMap<string, number>;
   readonly #dependencies: Dependencies;

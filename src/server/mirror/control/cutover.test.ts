@@ -3,21 +3,21 @@ import { it } from 'node:test';
 import { systemClock as clock } from '../../../common/base/clock.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import { ALTER_OPERATION, alterIncrementally, alterWholly } from '../../config/alter.ts';
-import { MIRROR_CONFIG, MIRROR_FEATURE, type MirrorDefinition, type Switch } from '../../config/mirrors.ts';
+import { type Cutover, MIRROR_CONFIG, MIRROR_FEATURE, type MirrorDefinition } from '../../config/mirrors.ts';
 import { after, config, imageOf, partitionOf, TOPIC } from '../../controller/image.test-support.ts';
 import { alterMirror, checkMirroredTopic } from '../../controller/mirrors.ts';
 import { brokerConfigsOf, type MetadataImage, topicConfigsOf } from '../../metadata/image.ts';
 import { storedDefaults } from '../../metadata/mirrors.ts';
 import { policyCheck, topicPolicy } from '../../state/topic-policy.ts';
 import { readCall } from './call-bodies.ts';
+import { continueTopics, runStep } from './cutover.ts';
 import { success } from './frames.ts';
 import type { Job } from './job.ts';
 import { Store } from './store.ts';
-import { continueTopics, runStep } from './switch.ts';
 
 const LOGIN = { sasl: { mechanism: 'PLAIN', username: 'u', password: 'hush' } } as const;
 const STATE = { mirror: 'old', mirrorId: 'id', sourceTopicId: ZERO_UUID, phase: 'mirroring' } as const;
-const FAILOVER: Switch = { id: 's', kind: 'failover', topics: [], step: 'stopping', deadline: 0, refusal: null };
+const FAILOVER: Cutover = { id: 's', kind: 'failover', topics: [], step: 'stopping', deadline: 0, refusal: null };
 const REPORT = {
   topic: TOPIC,
   partition: 0,
