@@ -10,7 +10,7 @@ import { createBackup } from './create.ts';
 import type { ClusterJob } from './job.ts';
 import { areRelated, isOfClone, joinedStore, lineageOf, type TracedSeries, traceSeries } from './lineage.ts';
 import { lastBeforeLosses } from './losses.ts';
-import { backupId, type SavedCredential, timeOfBackup, timeOfCut, UNFINISHED_NAME } from './manifest.ts';
+import { backupId, type SavedCredential, timeOfBackup, timeOfConsistencyPoint, UNFINISHED_NAME } from './manifest.ts';
 import { pruneBackups } from './prune.ts';
 import { isInternal, isSelected } from './select-topics.ts';
 import { folderNameOf, listSeries, openSeries } from './series.ts';
@@ -56,7 +56,7 @@ export async function backUpAutomatically(
     { ...job, store, throttle: rate.throttle },
     { ...selection, allowOutages: true, full: false, verify: false },
   );
-  await onSaved(timeOfCut(manifest), manifest.missing);
+  await onSaved(timeOfConsistencyPoint(manifest), manifest.missing);
   if (await hasRunningRestore(tier, dependencies.clock.wallMs(), signal)) return;
   const stores = earlier.map((series) => series.store);
   const keep = async (ids: readonly string[]): Promise<string[]> => {

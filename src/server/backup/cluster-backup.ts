@@ -11,8 +11,8 @@ import { ZERO_UUID } from '../../common/base/uuid.ts';
 import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import { ATTACHMENT_CONFIG } from '../config/attachment.ts';
 import { RESTORE_ID_CONFIG } from '../state/config-policies.ts';
-import type { Commit } from './cut/commits.ts';
-import { offsetsAt } from './cut/marker-wait.ts';
+import type { Commit } from './consistency/commits.ts';
+import { offsetsAt } from './consistency/marker-wait.ts';
 import { type Job, MAX_PARALLEL, nameOf, someOf } from './job.ts';
 import { EFFECTIVE_CONFIGS, isJobQueue, type Manifest, type SavedPartition, type SavedTopic } from './manifest.ts';
 import { PartitionBackup, type PartitionBackupPlan } from './partition-backup.ts';
@@ -98,8 +98,9 @@ export class ClusterBackup {
   }
 
   /**
-   * Pins the progress of job queues before the cut. Leaders report their end offsets at different moments, so a single
-   * set of end offsets could show a job as done while missing the records and jobs that its handler wrote.
+   * Pins the progress of job queues before the consistency point. Leaders report their end offsets at different
+   * moments, so a single set of end offsets could show a job as done while missing the records and jobs that its
+   * handler wrote.
    */
   async fixJobProgress(): Promise<void> {
     if (![...this.#topics.values()].some(isJobQueue)) return;

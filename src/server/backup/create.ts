@@ -4,8 +4,8 @@ import { isOutage, OUTAGE_REMEDY } from '../../client/cluster/silent-brokers.ts'
 import { SluiceError } from '../../common/base/errors.ts';
 import { partitionName } from '../../common/base/units.ts';
 import { ClusterBackup } from './cluster-backup.ts';
-import { withUndoneCommits } from './cut/commits.ts';
-import { Cutter } from './cut/cut.ts';
+import { withUndoneCommits } from './consistency/commits.ts';
+import { Cutter } from './consistency/consistency-point.ts';
 import { type Job, someOf } from './job.ts';
 import type { BackupLoss } from './loss-names.ts';
 import { LossReport } from './loss-report.ts';
@@ -145,9 +145,9 @@ async function saveState(job: Job & SavingJob, backup: ClusterBackup, last: Mani
   const cutter = new Cutter(job, backup, last?.groups ?? []);
   // An automatic backup does not wait for open transactions, because the next backup follows soon.
   await cutter.approach({ waitsForTransactions: job.store.tier === undefined });
-  await saveParts('before the cut');
-  const { cutAt, groups, undone } = await cutter.cut();
-  await saveParts('after the cut');
+  await saveParts('before the consistency point');
+  const { cutAt, groups, undone } = await cutter.takeConsistencyPoint();
+  await saveParts('after the consistency point');
   const topics = backup.saved.map((topic) => ({
     ...topic,
     partitions: topic.partitions.map((each, at) => ({

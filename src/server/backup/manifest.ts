@@ -74,7 +74,7 @@ export interface SavedPartition {
   readonly wholeBytes?: number;
   /**
    * For job queues. A restore drops job state records from this offset onward, because what those jobs wrote may fall
-   * after the cut.
+   * after the consistency point.
    */
   readonly factsEndOffset?: Offset;
 }
@@ -98,7 +98,7 @@ export interface RecordFile {
   readonly skipTo?: Offset;
   /**
    * The offsets of commit markers that a restore converts to abort markers, because their transactions fall after the
-   * cut.
+   * consistency point.
    */
   readonly undoneCommits?: readonly Offset[];
   /**
@@ -175,7 +175,7 @@ export function timeOfBackup(id: string): Timestamp {
 }
 
 /** The time of the state that the manifest describes. */
-export function timeOfCut({ id, cutAt }: Manifest): Timestamp {
+export function timeOfConsistencyPoint({ id, cutAt }: Manifest): Timestamp {
   return cutAt ?? timeOfBackup(id);
 }
 

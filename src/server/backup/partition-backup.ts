@@ -10,7 +10,7 @@ import * as batch from '../../common/records/batch.ts';
 import { BROKEN, matchesChecksum, PARTIAL, wholeBatchBytes } from '../../common/records/bounds.ts';
 import { crc32c } from '../../common/records/crc32c.ts';
 import { headerTimestamp } from '../../common/records/max-timestamp.ts';
-import { type Commit, CommitFinder } from './cut/commits.ts';
+import { type Commit, CommitFinder } from './consistency/commits.ts';
 import { type Job, nameOf } from './job.ts';
 import { FETCH_BYTES, type FetchPosition, fetchBatches, viewsOf } from './leader-log.ts';
 import { type RecordFile, recordFileName, type SavedPartition, sha256Of } from './manifest.ts';

@@ -30,7 +30,7 @@ export interface BackupPart<Saved = unknown> extends RestorePart {
   readonly name: string;
   readonly format: Check;
   /** Progress is saved before the log end offsets are read, and anything that records refer to is saved afterward. */
-  readonly savedAt: 'before the cut' | 'after the cut';
+  readonly savedAt: 'before the consistency point' | 'after the consistency point';
   /** Undefined if there is nothing to save. */
   save(job: SavingJob, scope: SavedScope): Promise<Saved | undefined>;
 }

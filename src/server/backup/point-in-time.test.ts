@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Commit } from './cut/commits.ts';
+import type { Commit } from './consistency/commits.ts';
 import { withOtherParts } from './point-in-time.ts';
 
 function commit(timestamp: number, more: Partial<Commit> = {}): Commit {

@@ -9,7 +9,7 @@ import { type Offset, partitionName, type Timestamp } from '../../common/base/un
 import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import * as batch from '../../common/records/batch.ts';
 import { headerTimestamp } from '../../common/records/max-timestamp.ts';
-import { type Commit, CommitFinder, withUndoneCommits } from './cut/commits.ts';
+import { type Commit, CommitFinder, withUndoneCommits } from './consistency/commits.ts';
 import { type Job, MAX_PARALLEL } from './job.ts';
 import type { RestoreLoss } from './loss-names.ts';
 import { type Loss, LossReport } from './loss-report.ts';
@@ -21,7 +21,7 @@ import {
   type SavedPartition,
   type SavedTopic,
   timeOfBackup,
-  timeOfCut,
+  timeOfConsistencyPoint,
   withinSavedRecords,
 } from './manifest.ts';
 import { hasShareProgress, withoutJobProgress } from './parts/queues.ts';
@@ -49,7 +49,9 @@ interface LogAtTime {
 const OTHER_TIME = 'For an exact state, restore a single backup: use --backup instead of --until.';
 /** The tolerated skew between broker and producer clocks. */
 const MAX_CLOCK_SKEW_MS = 1000;
-/** A timestamp further than this beyond its backup's cut says nothing about when the record was written. */
+/**
+ * A timestamp further than this beyond its backup's consistency point says nothing about when the record was written.
+ */
 const MAX_AHEAD_MS = 60_000;
 /** Concurrent producers and retries can put batches out of order by this much, even if all clocks are correct. */
 const MAX_DISORDER_MS = 5000;
@@ -74,17 +76,18 @@ export async function manifestAt(
       remedy: 'Specify a time after the oldest backup, or restore only the records with --no-groups.',
     });
   }
-  const cutting = {
+  const truncation = {
     timeMs,
-    latestMs: timeOfCut(after) + MAX_AHEAD_MS,
+    latestMs: timeOfConsistencyPoint(after) + MAX_AHEAD_MS,
     commits: MAX_COMMITS,
     losses: new LossReport<RestoreLoss>(),
   };
   const logs: LogAtTime[][] = [];
-  for (const topic of topics) logs.push(await cutTopic(job, earlier!.get(topic.name), later!.get(topic.name), cutting));
+  for (const topic of topics)
+    logs.push(await truncateTopic(job, earlier!.get(topic.name), later!.get(topic.name), truncation));
 
   const undone = chooseUndone(job, logs.flat(), before, hasOffsets);
-  const cut = topics.map(
+  const truncated = topics.map(
     (topic, at): SavedTopic => ({
       ...topic,
       partitions: logs[at]!.map(({ saved, commits = [] }) => {
@@ -95,7 +98,7 @@ export async function manifestAt(
   );
   // Later schemas are harmless, and their IDs must not be reassigned.
   const schemas = later!.get(SCHEMAS_TOPIC) ?? earlier!.get(SCHEMAS_TOPIC);
-  if (schemas !== undefined) cut.push(schemas);
+  if (schemas !== undefined) truncated.push(schemas);
   const base = before ?? after;
   job.note(`Settings and group progress are restored from backup ${base.id}.`);
   const missing = [...(before?.missing ?? []), ...(after.missing ?? [])];
@@ -103,11 +106,11 @@ export async function manifestAt(
     ...base,
     id: `${after.id}@${timeMs}`,
     cutAt: timeMs,
-    topics: cut,
-    groups: withinSavedRecords(base.groups, cut),
+    topics: truncated,
+    groups: withinSavedRecords(base.groups, truncated),
     parts: before === undefined ? withoutJobProgress(after) : before.parts,
     missing,
-    losses: cutting.losses.all,
+    losses: truncation.losses.all,
   };
 }
 
@@ -115,12 +118,12 @@ async function backupsAround(job: Reading, timeMs: Timestamp, wanted: string | u
   const read = (id: string) => readManifest(job.store, manifestName(id));
   const ids = await requireBackupIds(job.store);
   let at = ids.findLastIndex((id) => timeOfBackup(id) <= timeMs);
-  if (at >= 0 && timeOfCut(await read(ids[at]!)) > timeMs) at--;
+  if (at >= 0 && timeOfConsistencyPoint(await read(ids[at]!)) > timeMs) at--;
   const after = await read(
     wanted === undefined ? (ids[at + 1] ?? ids[at]!) : (await requireBackupIds(job.store, wanted))[0]!,
   );
-  if (timeOfCut(after) < timeMs) {
-    const message = `backup ${after.id} ends at ${new Date(timeOfCut(after)).toISOString()}, before the requested time`;
+  if (timeOfConsistencyPoint(after) < timeMs) {
+    const message = `backup ${after.id} ends at ${new Date(timeOfConsistencyPoint(after)).toISOString()}, before the requested time`;
     throw new SluiceError('BACKUP_NOT_FOUND', message, { remedy: 'Omit --until to restore the entire backup.' });
   }
   return {
@@ -129,7 +132,7 @@ async function backupsAround(job: Reading, timeMs: Timestamp, wanted: string | u
   };
 }
 
-interface Cutting {
+interface Truncation {
   readonly timeMs: Timestamp;
   /** The highest plausible timestamp. */
   readonly latestMs: Timestamp;
@@ -139,11 +142,11 @@ interface Cutting {
   readonly losses: LossReport<RestoreLoss>;
 }
 
-async function cutTopic(
+async function truncateTopic(
   job: Reading,
   earlier: SavedTopic | undefined,
   later: SavedTopic | undefined,
-  cutting: Cutting,
+  truncation: Truncation,
 ): Promise<LogAtTime[]> {
   if (later === undefined || (earlier !== undefined && earlier.id !== later.id)) {
     job.note(
@@ -153,9 +156,9 @@ async function cutTopic(
   }
   return inParallel([...later.partitions.keys()], { limit: MAX_PARALLEL, signal: job.signal }, async (partition) => {
     const known = earlier?.partitions[partition];
-    const log = await logAtTime(job, later, partition, known, cutting);
+    const log = await logAtTime(job, later, partition, known, truncation);
     if (log !== undefined) return log;
-    cutting.losses.add(
+    truncation.losses.add(
       'unsaved-records',
       `${partitionName(later.name, partition)} can be restored only up to the last backup before the requested time, because it lost records after that backup`,
       OTHER_TIME,
@@ -173,7 +176,7 @@ async function logAtTime(
   topic: SavedTopic,
   partition: number,
   known: SavedPartition | undefined,
-  cutting: Cutting,
+  truncation: Truncation,
 ): Promise<LogAtTime | undefined> {
   const later = topic.partitions[partition]!;
   const from = known?.endOffset ?? later.startOffset;
@@ -196,35 +199,35 @@ async function logAtTime(
         const isLastKnown = batch.baseOffset(bytes, at) < from && next >= from;
         if (isLastKnown && checksum !== undefined && checksum !== batch.storedCrc(bytes, at)) return undefined;
         if (next <= from) continue;
-        if (commit !== undefined && --cutting.commits < 0) throw tooManyCommits();
+        if (commit !== undefined && --truncation.commits < 0) throw tooManyCommits();
         if (commit !== undefined) commits.push(commit);
         const timestamp = headerTimestamp(bytes, at);
         if (isOver) {
-          if (timestamp <= cutting.timeMs && timestamp < firstLaterMs - MAX_DISORDER_MS) earlierBatches++;
+          if (timestamp <= truncation.timeMs && timestamp < firstLaterMs - MAX_DISORDER_MS) earlierBatches++;
           continue;
         }
         hasGaps ||= batch.showsCompaction(bytes, at, endOffset);
-        isOver = timestamp > cutting.timeMs;
+        isOver = timestamp > truncation.timeMs;
         if (isOver) firstLaterMs = timestamp;
         else endOffset = next;
       }
     }
   }
   const ends = `${partitionName(topic.name, partition)} ends at offset ${endOffset}`;
-  if (firstLaterMs > cutting.latestMs)
-    cutting.losses.add(
+  if (firstLaterMs > truncation.latestMs)
+    truncation.losses.add(
       'unordered-timestamps',
       `${ends}, whose timestamp is in the future. Later offsets may predate the requested time`,
       OTHER_TIME,
     );
   else if (earlierBatches > 0)
-    cutting.losses.add(
+    truncation.losses.add(
       'unordered-timestamps',
       `${ends}, but ${earlierBatches} later batches have timestamps before the requested time`,
       OTHER_TIME,
     );
   if (isCompacted && hasGaps && isOver)
-    cutting.losses.add(
+    truncation.losses.add(
       'compacted-keys',
       `${partitionName(topic.name, partition)} was compacted before it was backed up. Keys that changed after the requested time may be stale or missing`,
       OTHER_TIME,

@@ -7,7 +7,14 @@ import { type Random, systemRandom } from '../../common/base/random.ts';
 import { listFolders, type ObjectStore } from '../object-store/object-store.ts';
 import { type BackupNeed, SERIES_FOLDER } from '../storage/remote/store-notes.ts';
 import { BucketStore } from './bucket-store.ts';
-import { isDamage, listBackupIds, type Manifest, manifestName, readManifest, timeOfCut } from './manifest.ts';
+import {
+  isDamage,
+  listBackupIds,
+  type Manifest,
+  manifestName,
+  readManifest,
+  timeOfConsistencyPoint,
+} from './manifest.ts';
 import type { BackupStore } from './store.ts';
 
 const SERIES_NAME = /^(\d{8}T\d{6}\.\d{3}Z)-([^/]+)\/$/;
@@ -74,7 +81,7 @@ function needsOf(manifest: Manifest): BackupNeed[] {
   return manifest.topics
     .map(({ id: topicId, partitions }) => ({
       topicId,
-      cutAt: timeOfCut(manifest),
+      cutAt: timeOfConsistencyPoint(manifest),
       hasSegments: partitions.some(({ files }) => files[0]?.segment !== undefined),
       startOffsets: partitions.map(({ startOffset }) => startOffset),
     }))

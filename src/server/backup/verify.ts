@@ -8,7 +8,7 @@ import { crc32c } from '../../common/records/crc32c.ts';
 import { objectName } from '../storage/remote/object-names.ts';
 import { loadDescription } from '../storage/remote/partition-description.ts';
 import type { TopicIdPartition } from '../storage/remote/remote-segment.ts';
-import { abortInsteadOf } from './cut/commits.ts';
+import { abortInsteadOf } from './consistency/commits.ts';
 import { type Job, MAX_PARALLEL, someOf } from './job.ts';
 import {
   isDamage,

@@ -100,7 +100,7 @@ describe('a failback truncation', () => {
     commits.awaitCommit({ requiredOffset: 3, settle: (errorCode) => events.add(errorCode) });
     reader.onReadable(() => events.add('woken'));
     assert.deepEqual([imported.isSettled, imported.awaitsFollowers], [true, false]);
-    imported.cut(() => {
+    imported.truncate(() => {
       assert.equal(leadership!.follower(2)!.endOffset, -1, 'the position is forgotten before the log changes');
       log.truncateTo(1);
     });
@@ -118,13 +118,13 @@ describe('a failback truncation', () => {
       partition.log.truncateTo(1);
       throw new Error('disk error');
     };
-    assert.throws(() => partition.imported.cut(truncate), /disk error/);
+    assert.throws(() => partition.imported.truncate(truncate), /disk error/);
     assert.deepEqual([partition.leadership!.epochStartOffset, partition.leadership!.follower(2)!.endOffset], [1, -1]);
   });
 
   it('fails an assertion on a follower, or after an append in this epoch', async () => {
     const partition = await leaderBeforeCut();
-    const cut = () => partition.imported.cut(() => undefined);
+    const cut = () => partition.imported.truncate(() => undefined);
     append(partition, 'c');
     assert.throws(cut, /only a leader that has appended nothing/);
     partition.update({ ...FOLLOWER, leaderEpoch: 5, partitionEpoch: 9 });
@@ -189,7 +189,7 @@ describe('a follower that was offline during a failback truncation', () => {
       };
       const copy = new ImportedLog({ log, leadership: { inSync: { committed: inSync } } } as never);
       const fetch = { offset: 15, logStartOffset: 10, lastFetchedEpoch: 3, ...position };
-      assert.deepEqual(copy.missedCut({ brokerId: 2, brokerEpoch: 20 }, fetch as never), expected);
+      assert.deepEqual(copy.missedTruncation({ brokerId: 2, brokerEpoch: 20 }, fetch as never), expected);
     });
   }
 });

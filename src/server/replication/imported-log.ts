@@ -76,7 +76,7 @@ export class ImportedLog {
    * at the truncation point, and followers truncate as after an unclean election. No write may be pending. Throws like
    * `Log.truncateTo`.
    */
-  cut(truncate: () => void): void {
+  truncate(truncate: () => void): void {
     const { log, leadership, commits, reader } = this.#partition;
     assert(leadership?.epochStartOffset === log.nextOffset, 'only a leader that has appended nothing cuts its log');
     for (const follower of leadership.followers) follower.endStream?.();
@@ -113,10 +113,10 @@ export class ImportedLog {
    * epochs tell a follower that was offline only where its log must end. If it must replicate the whole log again, this
    * returns a divergence at the start of the log.
    */
-  missedCut({ brokerId }: FetchingFollower, fetch: PartitionFetch): EpochEnd | undefined {
+  missedTruncation({ brokerId }: FetchingFollower, fetch: PartitionFetch): EpochEnd | undefined {
     const { log, leadership } = this.#partition;
     const { offset, lastFetchedEpoch, logStartOffset } = fetch;
-    if (!mayHaveCutRecords(log, fetch) || offset <= log.startOffset) return undefined;
+    if (!mayHaveTruncatedRecords(log, fetch) || offset <= log.startOffset) return undefined;
     if (leadership?.inSync.committed.includes(brokerId)) return undefined;
     // The first epoch of a compacted log can begin after a gap, in which the follower still has records.
     const hasStaleRecords = log.config.compactPolicy && lastFetchedEpoch < (log.epochs.entries[0]?.epoch ?? -1);
@@ -129,7 +129,7 @@ export class ImportedLog {
 }
 
 /** Whether the follower has no record from after the failback truncation. If so, a longer log is an outdated one. */
-export function mayHaveCutRecords(log: ReadableLog, { lastFetchedEpoch }: PartitionFetch): boolean {
+export function mayHaveTruncatedRecords(log: ReadableLog, { lastFetchedEpoch }: PartitionFetch): boolean {
   const savedEpoch = log.config.policy.savedEpochs?.[log.partition];
   return savedEpoch !== undefined && lastFetchedEpoch <= savedEpoch;
 }

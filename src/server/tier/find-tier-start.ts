@@ -52,8 +52,8 @@ export async function findTierStart(source: TierSource, query: TierStartQuery): 
   throw failure ?? new SluiceError('REPLICA_NOT_AVAILABLE', message, { retriable: true });
 }
 
-/** See `TierStates.findCut`. */
-export async function findTierCut(
+/** See `TierStates.findTruncationPoint`. */
+export async function findTierTruncationPoint(
   { partition, catalog, context }: TieredReplica,
   offset: Offset,
   signal: AbortSignal,

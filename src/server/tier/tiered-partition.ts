@@ -11,7 +11,7 @@ import { type Failure, failureOf, type Problem, type ProblemKind } from '../syst
 import { checkNotLeavingTier } from './assumed-tier.ts';
 import type { PartitionCatalog } from './catalog/catalog.ts';
 import { Copier } from './copier.ts';
-import { findTierCut, findTierStart } from './find-tier-start.ts';
+import { findTierStart, findTierTruncationPoint } from './find-tier-start.ts';
 import { applyLocalRetention } from './local-retention.ts';
 import { untilRemovalsShow } from './removal/turned-on-again.ts';
 import { epochRestorer } from './restore-epochs.ts';
@@ -66,7 +66,7 @@ export class TieredPartition implements TieredReplica {
             cause,
           });
         }),
-      findCut: (offset, signal) => findTierCut(this, offset, signal),
+      findTruncationPoint: (offset, signal) => findTierTruncationPoint(this, offset, signal),
     };
     this.#stopListening = partition.onLeadershipChange(() => this.followLeadership());
     this.followLeadership();

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Cluster } from '../../../src/client/cluster/cluster.ts';
 import { Admin } from '../../../src/client/public/admin/admin.ts';
 import { until } from '../../../src/common/base/until.test-support.ts';
-import { findOffsetsPartitions, readOffsetsCommits } from '../../../src/server/backup/cut/offsets-log.ts';
+import { findOffsetsPartitions, readOffsetsCommits } from '../../../src/server/backup/consistency/offsets-log.ts';
 import { type ClusterJob, nameOf } from '../../../src/server/backup/job.ts';
 import { startBroker } from '../../../src/testing/index.ts';
 

@@ -1,6 +1,7 @@
 /**
- * Runs the terminal sessions of docs/mirroring.md word for word, in their order, and compares the output; only the ports differ.
- * Between blocks it waits for the mirrors, as a reader would. test/ecosystem/cut-over.test.ts runs the cut-over and the trial.
+ * Runs the terminal sessions of docs/mirroring.md word for word, in their order, and compares the output; only the
+ * ports differ. Between blocks it waits for the mirrors, as a reader would. test/ecosystem/cutover.test.ts runs the
+ * cut-over and the trial.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

@@ -42,7 +42,7 @@ const PROGRESS = fields<ShareProgress>(
 export const queuesPart: BackupPart<readonly SavedQueue[]> = {
   name: 'queues',
   format: listOf(fields<SavedQueue>({ id: text, positions: listOf(PROGRESS), configs: mapOf(text) }, {})),
-  savedAt: 'before the cut',
+  savedAt: 'before the consistency point',
   save,
   plan,
 };

@@ -38,9 +38,9 @@ export async function restoreFrom(job: ClusterJob, source: Source, options: Rest
     await changeContinuedTopics(job, plan.continuedTopics, options);
     const read = readerOf(job, source, copied, options);
     const { copiedBytes, aborted } = await restoreRecords(job, await preparePartitions(job, copied), read);
-    const isOneCut =
+    const isOneConsistencyPoint =
       source.manifest.cutAt !== undefined && copied.every((each) => !each.backupEnds && !each.isOutsideBackup);
-    const risk = isOneCut
+    const risk = isOneConsistencyPoint
       ? ''
       : ' A transaction that was committing at that moment may still be committed in other partitions.';
     if (aborted.length > 0) job.note(`Open transactions were aborted in ${someOf(aborted)}.${risk}`);

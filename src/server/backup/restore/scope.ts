@@ -79,7 +79,7 @@ export interface SourceTopic extends SavedTopic {
   readonly notes?: readonly string[];
   /**
    * Indexed by partition. Records from these offsets onward come from the bucket, and are not covered by the backup's
-   * schemas or cut.
+   * schemas or consistency point.
    */
   readonly backupEnds?: readonly Offset[] | undefined;
   /**

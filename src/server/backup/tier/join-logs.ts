@@ -6,8 +6,8 @@ import type { RecordFile, SavedPartition } from '../manifest.ts';
 import type { SourcePartition } from '../restore/scope.ts';
 
 /**
- * Segments that the backup references count only if they are still in the bucket. The log continues past the cut, so no
- * commit is undone.
+ * Segments that the backup references count only if they are still in the bucket. The log continues past the
+ * consistency point, so no commit is undone.
  */
 export function joinLogs(log: ResolvedLog, saved: SavedPartition | undefined, startOffset: number): SourcePartition {
   const copies = (saved?.files ?? [])

@@ -1,6 +1,6 @@
 /**
- * Without a backup's cut, each partition ends at its own last upload. Finds transactions that committed in one
- * partition after the end of another partition that their producer writes to.
+ * Without a backup's consistency point, each partition ends at its own last upload. Finds transactions that committed
+ * in one partition after the end of another partition that their producer writes to.
  */
 import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
@@ -8,7 +8,7 @@ import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import { type ProducerId, partitionName, type Timestamp } from '../../../common/base/units.ts';
 import { isObjectNotFound, type ObjectStore } from '../../object-store/object-store.ts';
 import { loadManifest, loadProducers } from '../../storage/remote/segment-objects.ts';
-import { type Commit, CommitFinder } from '../cut/commits.ts';
+import { type Commit, CommitFinder } from '../consistency/commits.ts';
 import { type ClusterJob, MAX_PARALLEL, someOf } from '../job.ts';
 import { batchesIn } from '../restore/saved-batches.ts';
 import type { PlanningJob, RestoredTopic, RestorePart, RestoreScope, Source } from '../restore/scope.ts';

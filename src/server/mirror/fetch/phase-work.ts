@@ -1,8 +1,8 @@
 import type { MirroredTopic } from '../../config/mirrors.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type Failure, failureOf } from '../../system/problem.ts';
-import { cutLog } from './cut-log.ts';
 import { abortOpenTransactions, openTransactions } from './local-log.ts';
+import { truncateLog } from './truncate-log.ts';
 
 /**
  * The work that a leader does once in each phase other than `mirroring`. The work is repeated in a new leader epoch.
@@ -10,14 +10,14 @@ import { abortOpenTransactions, openTransactions } from './local-log.ts';
 export class PhaseWork {
   failure: Failure | undefined;
   readonly #partition: Partition;
-  readonly #cutLog: typeof cutLog;
+  readonly #truncateLog: typeof truncateLog;
   #running: { readonly key: string; readonly stop: AbortController } | undefined;
   #doneKey: string | undefined;
   #isClosed = false;
 
-  constructor(partition: Partition, cut = cutLog) {
+  constructor(partition: Partition, truncate = truncateLog) {
     this.#partition = partition;
-    this.#cutLog = cut;
+    this.#truncateLog = truncate;
   }
 
   isSettled(state: MirroredTopic): boolean {
@@ -53,9 +53,9 @@ export class PhaseWork {
     try {
       await partition.log.writes.pending();
       if (signal.aborted) return;
-      const cut = cutAt?.[partition.partition];
-      if (phase === 'cutting' && cut !== undefined)
-        await this.#cutLog(partition, cut, signal, lowestCuts?.[partition.partition]);
+      const truncate = cutAt?.[partition.partition];
+      if (phase === 'cutting' && truncate !== undefined)
+        await this.#truncateLog(partition, truncate, signal, lowestCuts?.[partition.partition]);
       if (phase === 'sealing') abortOpenTransactions(partition, mirrorId);
       await partition.log.flush();
       this.failure = undefined;

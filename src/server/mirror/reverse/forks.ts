@@ -26,12 +26,12 @@ import { ListOffsetsTimestamp } from '../../replication/reads/offset-lookup.ts';
 import { topicPolicy } from '../../state/topic-policy.ts';
 import { conflict, mirrorAgain } from '../conflicts.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
-import { type Cut, findCut } from './find-cut.ts';
+import { findTruncationPoint, type TruncationPoint } from './find-truncation-point.ts';
 
 export interface Fork {
   readonly sourceTopicId: Uuid;
   /** Indexed by partition. */
-  readonly cuts: readonly Cut[];
+  readonly cuts: readonly TruncationPoint[];
   readonly tails: readonly MirrorRange[];
   readonly isTiered: boolean;
   /** The source topic's origin. Undefined for a `_schemas` topic that was never used on this cluster. */
@@ -66,7 +66,7 @@ export async function findFork(job: MirrorJob, topic: LocalTopic): Promise<Fork>
   const isCompacted = name === SCHEMAS_TOPIC || /compact/i.test(configs.get('cleanup.policy') ?? '');
   const cuts = await inParallel(onDisk, { limit: MAX_PARALLEL, signal }, ({ partition, offset: diskStart }) => {
     const logs = { local: local[partition]!, source: source[partition]! };
-    return findCut({
+    return findTruncationPoint({
       topic: name,
       partition,
       ...logs,

@@ -53,14 +53,14 @@ export async function groupsOnlyHere(job: MirrorJob, topics: ReadonlySet<string>
 /** Caps offsets at the truncation point. Higher offsets are reused for different records, which no group may skip. */
 export async function rewindGroups(job: MirrorJob, cuts: ReadonlyMap<string, readonly Offset[]>): Promise<void> {
   const { local: cluster, signal } = job;
-  const cutOf = ({ topic, partition }: TopicPartition): Offset =>
+  const truncationOf = ({ topic, partition }: TopicPartition): Offset =>
     cuts.get(topic)?.[partition] ?? Number.POSITIVE_INFINITY;
   const rewindOffsets = async (id: string): Promise<void> => {
     const all = (await groupOffsets(cluster, id, { signal })).filter(({ topic }) => cuts.has(topic));
     // No record is ever assigned an offset beyond 2^53.
-    const isAhead = (each: GroupOffset) => each.offset > cutOf(each) && each.offset <= Number.MAX_SAFE_INTEGER;
+    const isAhead = (each: GroupOffset) => each.offset > truncationOf(each) && each.offset <= Number.MAX_SAFE_INTEGER;
     const ahead = all.filter(isAhead);
-    const offsets = ahead.map((each) => ({ ...each, offset: cutOf(each) }));
+    const offsets = ahead.map((each) => ({ ...each, offset: truncationOf(each) }));
     if (offsets.length > 0) allOrThrow(await commitGroupOffsets(cluster, id, offsets, { signal }));
     // Recommit without the client tag, because from now on a client commit marks a group as local. A group with members
     // is already local.
@@ -76,8 +76,8 @@ export async function rewindGroups(job: MirrorJob, cuts: ReadonlyMap<string, rea
     const partitions = (await sharePartitionsOf(cluster, id)).filter(({ topic }) => cuts.has(topic));
     const { progress } = await exportProgress({ cluster, signal }, id, partitions);
     const rewound = progress
-      .filter((each) => endOfProgress(each) > cutOf(each))
-      .map((each) => progressBelow(each, cutOf(each)));
+      .filter((each) => endOfProgress(each) > truncationOf(each))
+      .map((each) => progressBelow(each, truncationOf(each)));
     if (rewound.length > 0) await importProgress({ cluster, signal }, id, rewound);
   };
   await inParallel(await allGroups(job), { limit: MAX_PARALLEL, signal }, async ({ id, type }) => {

@@ -51,7 +51,7 @@ export async function advanceWayBack(job: MirrorJob): Promise<MirrorProblem[]> {
   const problems: MirrorProblem[] = [];
   if (!job.mirror.reverse || job.mirror.isFinished) return problems;
   // Try every step even if one fails, because the last two do not need the source.
-  for (const step of [stopWrites, chooseCuts, save, beginMirroring]) {
+  for (const step of [stopWrites, chooseTruncationPoints, save, beginMirroring]) {
     problems.push(...(await attempt(job, 'failback', () => step(job, problems).then(() => []))));
   }
   return problems;
@@ -120,7 +120,7 @@ async function newForks(job: MirrorJob, problems: MirrorProblem[]) {
   });
 }
 
-async function chooseCuts(job: MirrorJob, problems: MirrorProblem[]): Promise<void> {
+async function chooseTruncationPoints(job: MirrorJob, problems: MirrorProblem[]): Promise<void> {
   const topics = (await settled(job, 'saving')).filter(({ state }) => state!.cutAt === undefined);
   const changes = await forEach(job, topics, problems, async (topic) => {
     await requireEndedTransactions(job, topic);

@@ -369,7 +369,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
       this.#unload();
       if (stored.startOffset === NO_START_OFFSET && !appliesReset) return undefined;
       const endOffset = provenEndOffset(this, stored, this.#inherited, this.#dependencies.logger);
-      if (storedEndOffset(stored) > endOffset) return this.#cutBack(stored, endOffset);
+      if (storedEndOffset(stored) > endOffset) return this.#truncateState(stored, endOffset);
       const start = stored.startOffset === NO_START_OFFSET ? await this.#resetOffset() : { offset: stored.startOffset };
       if (typeof start === 'number' || this.#isClosed) return NOT_LEADER;
       this.#deliveries = this.#createDeliveries(stored, start.offset);
@@ -388,7 +388,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
    * will reuse the lost offsets and must not be treated as finished. A state write cannot undo progress, so the state
    * is reinitialized and its remaining part is rewritten.
    */
-  async #cutBack(
+  async #truncateState(
     { stateEpoch, startOffset: storedStart, stateBatches: all }: StoredShareState,
     endOffset: Offset,
   ): Promise<ShareError | undefined> {

@@ -11,7 +11,7 @@ export interface TierStates {
   /** Resolves to undefined if there is nothing to skip. */
   findStart(query: TierStartQuery): Promise<TierStart | undefined>;
   /** The state after the last remote segment of this replica that lies wholly below `offset`; undefined if there is none. */
-  findCut(offset: Offset, signal: AbortSignal): Promise<TierStart | undefined>;
+  findTruncationPoint(offset: Offset, signal: AbortSignal): Promise<TierStart | undefined>;
 }
 
 export interface TierStartQuery {

@@ -12,7 +12,7 @@ import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { NodeConnection } from '../../connections/nodes/node-connection.ts';
-import { mayHaveCutRecords } from '../imported-log.ts';
+import { mayHaveTruncatedRecords } from '../imported-log.ts';
 import type { EndChecker, Partition } from '../partition.ts';
 import type { PartitionState } from '../partition-state.ts';
 import type { FetchingFollower, PartitionFetch } from '../reads/partition-fetch.ts';
@@ -95,7 +95,7 @@ export class EndChecks implements EndChecker {
     const isLonger = endOffset > log.endOffset && epoch >= lastRecordEpoch(log) && logStartOffset >= log.startOffset;
     check.followers.set(
       brokerId,
-      isLonger && !mayHaveCutRecords(log, fetch) ? { ...follower, epoch, endOffset } : undefined,
+      isLonger && !mayHaveTruncatedRecords(log, fetch) ? { ...follower, epoch, endOffset } : undefined,
     );
   }
 

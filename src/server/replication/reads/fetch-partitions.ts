@@ -344,7 +344,10 @@ export class FetchedPartitions implements Expiring {
       const maxBytes = Math.max(0, Math.min(fetch.maxBytes, busyMaxBytes - bytes));
       const limits = { maxBytes, minOneBatch: bytes === 0, isRetry, allowsCopy: copiedBytes < MAX_COPIED_BYTES };
       let result = typeof source === 'number' ? failedRead(source) : source.read(fetch, params, limits);
-      if (quietBytes < MAX_QUIET_BYTES && isQuietAndCut(result, Math.min(fetch.maxBytes, params.maxBytes - bytes))) {
+      if (
+        quietBytes < MAX_QUIET_BYTES &&
+        isQuietAndTruncated(result, Math.min(fetch.maxBytes, params.maxBytes - bytes))
+      ) {
         release(result);
         quietBytes += result.availableBytes!;
         result = (source as ServedPartition).read(fetch, params, {
@@ -455,7 +458,7 @@ function sortByRank(partitions: FetchedPartition[]): void {
 /**
  * Whether the send window held back records of a low-traffic partition, although the request has room for all of them.
  */
-function isQuietAndCut({ records, availableBytes = 0 }: ReadResult, roomBytes: number): boolean {
+function isQuietAndTruncated({ records, availableBytes = 0 }: ReadResult, roomBytes: number): boolean {
   return availableBytes > (records?.length ?? 0) && availableBytes <= Math.min(roomBytes, MAX_QUIET_PARTITION_BYTES);
 }
 

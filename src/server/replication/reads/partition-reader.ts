@@ -4,7 +4,7 @@ import { type BrokerId, type LeaderEpoch, type Offset, partitionName } from '../
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { Log, ReadOptions, ReadOutcome } from '../../storage/log/log.ts';
 import type { RemoteLog } from '../../storage/remote/remote-log.ts';
-import { type ImportedLog, mayHaveCutRecords } from '../imported-log.ts';
+import { type ImportedLog, mayHaveTruncatedRecords } from '../imported-log.ts';
 import type { PartitionCommits, Replica } from '../leader/partition-commits.ts';
 import type { PartitionThrottle } from '../throttle.ts';
 import { ListOffsetsTimestamp, NO_OFFSET, type OffsetLookup } from './offset-lookup.ts';
@@ -71,8 +71,8 @@ export class PartitionReader {
         leadership === undefined ? this.#leaderIfOutOfSync() : params.selectReplica(leadership, fetch.offset);
       if (preferredReadReplica >= 0) return { ...this.#emptyRead(), preferredReadReplica };
     }
-    const missedCut = follower && this.#partition.imported.missedCut(follower, fetch);
-    if (missedCut !== undefined) return { ...this.#emptyRead(), divergingEpoch: missedCut };
+    const missedTruncation = follower && this.#partition.imported.missedTruncation(follower, fetch);
+    if (missedTruncation !== undefined) return { ...this.#emptyRead(), divergingEpoch: missedTruncation };
     if (fetch.lastFetchedEpoch >= 0) {
       const epochEnd = this.log.endOffsetForEpoch(fetch.lastFetchedEpoch);
       if (epochEnd.epoch < 0 || fetch.offset < this.log.startOffset) return failedRead(ErrorCode.OFFSET_OUT_OF_RANGE);
@@ -101,7 +101,7 @@ export class PartitionReader {
    */
   #reportLateReplica({ brokerId }: FetchingFollower, fetch: PartitionFetch): void {
     const { offset } = fetch;
-    if (offset <= this.checkedEnd || mayHaveCutRecords(this.log, fetch)) return;
+    if (offset <= this.checkedEnd || mayHaveTruncatedRecords(this.log, fetch)) return;
     this.#logger.warn('A follower is truncating possibly acknowledged records that the leader lacks', {
       // With `topic` and `partition`, the messages of several partitions would be combined, without their offsets.
       log: partitionName(this.log.topic, this.log.partition),

@@ -13,7 +13,7 @@ export function displayWidth(text: string): number {
 }
 
 /** The longest prefix that fits in `width` columns. */
-export function cutToWidth(text: string, width: number): string {
+export function truncateToWidth(text: string, width: number): string {
   if (displayWidth(text) <= width) return text;
   let used = 0;
   for (const { segment, index } of new Intl.Segmenter().segment(text)) {

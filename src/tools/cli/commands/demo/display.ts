@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../../common/base/clock.ts';
 import { colours } from '../../output/colours.ts';
-import { cutToWidth, displayWidth } from '../../output/display-width.ts';
+import { displayWidth, truncateToWidth } from '../../output/display-width.ts';
 import { formatCount } from '../../output/progress.ts';
 import { PARTITIONS } from './file-round-trip.ts';
 import type { GroupStatus } from './group-monitor.ts';
@@ -139,7 +139,7 @@ const COLOUR = /(\u001b\[[0-9;]*m)/;
 function clip(line: string, width: number): string {
   let room = width;
   const cut = (text: string): string => {
-    const kept = cutToWidth(text, room);
+    const kept = truncateToWidth(text, room);
     room = kept === text ? room - displayWidth(text) : 0;
     return kept;
   };

@@ -21,7 +21,7 @@ export function readableData(data: RecordData): RecordData {
 }
 
 /** Returns the truncation notice for a key, value or header, or undefined if it is shown in full. */
-export function cutNote({ kind, text, bytes, isTruncated }: RecordData): string | undefined {
+export function truncationNote({ kind, text, bytes, isTruncated }: RecordData): string | undefined {
   const isBinary = kind === 'binary';
   if (!isTruncated && !(isBinary && text.length > MAX_DUMP_LENGTH)) return undefined;
   const shown = isBinary ? (Math.min(text.length, MAX_DUMP_LENGTH) * 3) / 4 : new TextEncoder().encode(text).length;

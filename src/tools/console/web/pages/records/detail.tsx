@@ -20,7 +20,7 @@ import { Facts } from '../../components/page.tsx';
 import { Name } from '../../components/text.tsx';
 import { formatBytes, formatTimestamp } from '../../model/format.ts';
 import { whyMissing } from '../../model/log-bounds.ts';
-import { cutNote, hexDump, readableData } from '../../model/record-text.ts';
+import { hexDump, readableData, truncationNote } from '../../model/record-text.ts';
 import { typeName } from '../../model/schema-text.ts';
 import { buildUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
@@ -276,7 +276,7 @@ function SchemaOf({ decoded: { id, subject, version, message, reason } }: { deco
 
 function Content({ data }: { data: RecordData | null }) {
   if (data === null) return <span class="quiet">null</span>;
-  const note = cutNote(data);
+  const note = truncationNote(data);
   // The note comes first, because the end of a long value is scrolled out of view.
   return (
     <>

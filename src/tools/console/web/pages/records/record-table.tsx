@@ -105,8 +105,8 @@ function columnOfField(field: string): Column<BrowsedRecord> {
   const render = (record: BrowsedRecord) => {
     const value = fieldsOf(record).get(field);
     if (value === undefined) {
-      const isCut = field.startsWith('value') && record.value !== null && readableData(record.value).isTruncated;
-      return <span class="quiet">{isCut ? 'too long for the list' : UNKNOWN}</span>;
+      const isTruncated = field.startsWith('value') && record.value !== null && readableData(record.value).isTruncated;
+      return <span class="quiet">{isTruncated ? 'too long for the list' : UNKNOWN}</span>;
     }
     const text = typeof value === 'string' ? value : stringifyExactJson(value);
     return <Preview data={{ kind: 'text', text, bytes: text.length, isTruncated: false }} />;

@@ -12,7 +12,7 @@ import { topicPolicy } from '../../state/topic-policy.ts';
 import { defaultLogConfig } from '../../storage/log/log-config.ts';
 import { createLog } from '../../storage/log/open-log.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { cutLog } from './cut-log.ts';
+import { truncateLog } from './truncate-log.ts';
 
 const NAME = { topic: 't', partition: 0, topicId: 'qqqqqqqqqqqqqqqqqqqqqg' };
 const STATE = { leader: 1, leaderEpoch: 3, partitionEpoch: 7, replicas: [1, 2], inSyncReplicas: [1, 2] };
@@ -73,8 +73,8 @@ for (const [start, cut] of [
     const partition = leader();
     partition.log.maintenance.advanceStartOffset(start);
     partition.update(NEXT_STATE);
-    await cutLog(partition, cut, signal);
-    await cutLog(partition, cut, signal);
+    await truncateLog(partition, cut, signal);
+    await truncateLog(partition, cut, signal);
     assert.deepEqual([partition.log.endOffset, partition.highWatermark], [cut, cut]);
     assert.equal(followerFetches(partition, 5, 3).divergingEpoch?.endOffset, cut);
     assert.equal(partition.imported.isSettled, false);
@@ -91,7 +91,7 @@ for (const [start, cut] of [
 async function promotedAfterCut(cut: number, compactPolicy: boolean): Promise<Partition> {
   const partition = leader();
   partition.update(NEXT_STATE);
-  await cutLog(partition, cut, signal);
+  await truncateLog(partition, cut, signal);
   partition.update({ ...NEXT_STATE, partitionEpoch: 9, inSyncReplicas: [1] });
   const policy = topicPolicy('t', new Map([[ORIGIN_CONFIG, '{"savedEpochs":[3]}']]));
   partition.log.setConfig({ ...partition.log.config, compactPolicy, policy });
@@ -125,7 +125,7 @@ test('truncation is rejected in an epoch that has records, with too few replicas
   ] as const) {
     const partition = leader();
     partition.update(state);
-    await assert.rejects(cutLog(partition, 2, signal), { code });
+    await assert.rejects(truncateLog(partition, 2, signal), { code });
     assert.equal(partition.log.endOffset, 5);
   }
 });

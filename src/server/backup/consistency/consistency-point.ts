@@ -1,7 +1,8 @@
 /**
- * Ends a backup at a *cut*: a consistent set of group offsets and log end offsets, which includes each transaction
- * entirely or not at all. Most records are copied beforehand, so compaction has little time to replace a record from
- * before the cut with one from after it. If that happens anyway, or the cut is uncertain, a later cut is taken.
+ * Ends a backup at a *consistency point*: a consistent set of group offsets and log end offsets, which includes each
+ * transaction entirely or not at all. Most records are copied beforehand, so compaction has little time to replace a
+ * record from before the consistency point with one from after it. If that happens anyway, or the point is uncertain, a
+ * later one is taken.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -17,24 +18,26 @@ import { whileCommitsWait } from './hold-commits.ts';
 import { MarkerWait, offsetsAt } from './marker-wait.ts';
 import { findOffsetsPartitions, readOffsetsCommits, withCommittedOffsets } from './offsets-log.ts';
 
-export interface Cut {
+export interface ConsistencyPoint {
   readonly cutAt: Timestamp;
   readonly groups: readonly SavedGroup[];
-  /** The offsets of commit markers that are in the backup but fall after the cut, keyed by partition name. */
+  /**
+   * The offsets of commit markers that are in the backup but fall after the consistency point, keyed by partition name.
+   */
   readonly undone: ReadonlyMap<string, readonly Offset[]>;
 }
 
-interface Attempt extends Cut {
+interface Attempt extends ConsistencyPoint {
   /** Known inconsistencies. */
   readonly faults: readonly string[];
   /** Possible inconsistencies that these brokers do not let this user rule out. */
   readonly warnings?: readonly string[];
 }
 
-const MAX_CUTS = 10;
+const MAX_ATTEMPTS = 10;
 /** Limited because each attempt may have delayed commits by seconds. */
 const MAX_FAILED_HOLDS = 2;
-const MAX_UNCERTAIN_CUTS = 3;
+const MAX_UNCERTAIN_ATTEMPTS = 3;
 const OLD_PROTOCOL =
   'Some producers use the pre-4.0 Kafka transaction protocol, so the completeness of their last transactions was inferred from marker timestamps.';
 const UNREAD_OFFSETS =
@@ -61,29 +64,32 @@ export class Cutter {
     await this.#copyTo(ends);
   }
 
-  async cut(): Promise<Cut> {
-    for (let cuts = 1, failedHolds = 0; ; cuts++) {
+  async takeConsistencyPoint(): Promise<ConsistencyPoint> {
+    for (let attempts = 1, failedHolds = 0; ; attempts++) {
       await this.#backup.fixJobProgress();
-      const held = failedHolds < MAX_FAILED_HOLDS ? await this.#cutWithHold() : undefined;
+      const held = failedHolds < MAX_FAILED_HOLDS ? await this.#pointWithHold() : undefined;
       if (held === undefined) failedHolds++;
-      const { faults, warnings = [], ...cut } = held ?? (await this.#cutByMarkers());
+      const { faults, warnings = [], ...point } = held ?? (await this.#pointByMarkers());
       // Retrying is pointless during an outage, because a transaction cannot complete while one of its partitions has
       // no leader.
       const { outages } = this.#job;
       const isFinal = outages !== undefined && outages.size > 0;
-      if (!isFinal && ((faults.length > 0 && cuts < MAX_CUTS) || (warnings.length > 0 && cuts < MAX_UNCERTAIN_CUTS)))
+      if (
+        !isFinal &&
+        ((faults.length > 0 && attempts < MAX_ATTEMPTS) || (warnings.length > 0 && attempts < MAX_UNCERTAIN_ATTEMPTS))
+      )
         continue;
       for (const fault of faults) {
         if (isFinal) outages.add(fault);
         else this.#job.missing('inconsistent-cut', fault);
       }
       for (const warning of warnings) this.#job.note(`${warning} ${NO_HOLD}`);
-      return cut;
+      return point;
     }
   }
 
   /** Reads the groups first, so that none is ahead of the backed-up records. */
-  async #cutWithHold(): Promise<Attempt | undefined> {
+  async #pointWithHold(): Promise<Attempt | undefined> {
     const read = await whileCommitsWait(this.#job, async () => ({
       groups: await saveGroups(this.#job, this.#earlierGroups),
       ends: await this.#backup.readEnds(),
@@ -93,8 +99,8 @@ export class Cutter {
     );
   }
 
-  /** Copies past the cut, until every included transaction has all of its markers. */
-  async #cutByMarkers(): Promise<Attempt> {
+  /** Copies past the consistency point, until every included transaction has all of its markers. */
+  async #pointByMarkers(): Promise<Attempt> {
     const job = this.#job;
     const ofGroups = await findOffsetsPartitions(job);
     let hasAllMarkers = true;
@@ -107,7 +113,7 @@ export class Cutter {
     };
     const before = await readEnds({ waits: false });
     const groups = await saveGroups(job, this.#earlierGroups);
-    const [cut, after] = [await readEnds({ waits: true }), await readEnds({ waits: false })];
+    const [point, after] = [await readEnds({ waits: true }), await readEnds({ waits: false })];
     // After the first wait, each transaction that was open has at least one marker. After the second, it has all of
     // them.
     await readEnds({ waits: true });
@@ -115,7 +121,7 @@ export class Cutter {
     const commits = await readOffsetsCommits(job, ofGroups, last.offsets);
     const mayLackOffsets =
       commits === undefined && !isDeepStrictEqual(groups, await saveGroups(job, this.#earlierGroups));
-    const sorter = new CommitSorter(before.offsets, cut.offsets, after.offsets);
+    const sorter = new CommitSorter(before.offsets, point.offsets, after.offsets);
     for (const commit of commits ?? []) sorter.add(commit.name, commit);
     const faults = await this.#copyTo(last, (name, commit) => sorter.add(name, commit));
     if (!hasAllMarkers)
@@ -124,7 +130,7 @@ export class Cutter {
     const warnings = isCertain ? [] : [OLD_PROTOCOL];
     if (mayLackOffsets && sorter.hasCommits) warnings.push(UNREAD_OFFSETS);
     const counted = (commits ?? []).filter(({ name, offset }) => !undone.get(name)?.includes(offset));
-    return { cutAt: cut.readAt, groups: withCommittedOffsets(groups, counted), undone, faults, warnings };
+    return { cutAt: point.readAt, groups: withCommittedOffsets(groups, counted), undone, faults, warnings };
   }
 
   async #copyTo(ends: LogEnds, onCommit = (_name: string, _commit: Commit): void => undefined): Promise<string[]> {

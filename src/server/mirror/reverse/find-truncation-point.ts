@@ -19,7 +19,7 @@ export interface ForkedLogs extends TopicPartition {
   readonly isQueue: boolean;
 }
 
-export interface Cut {
+export interface TruncationPoint {
   /** The divergence point. Records from this offset onward exist only on this cluster. */
   readonly forkAt: Offset;
   readonly cutAt: Offset;
@@ -28,7 +28,7 @@ export interface Cut {
 }
 
 /** Rejects with a conflict if the log cannot be truncated safely. */
-export async function findCut(logs: ForkedLogs): Promise<Cut> {
+export async function findTruncationPoint(logs: ForkedLogs): Promise<TruncationPoint> {
   const { local, source } = logs;
   const forkAt = await findForkOffset(logs);
   if (forkAt === local.end) return { forkAt, cutAt: forkAt, lowest: 0 };

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CommitSorter } from './commit-sorter.ts';
 
-/** The markers of one producer that uses the old transaction protocol. The cut is at offset 10 in both partitions. */
+/**
+ * The markers of one producer that uses the old transaction protocol. The consistency point is at offset 10 in both
+ * partitions.
+ */
 function sort(...markers: [name: string, offset: number, timestamp: number][]) {
   const endsAt = (offset: number) => new Map(['a', 'b'].map((name) => [name, { offset }]));
   const sorter = new CommitSorter(endsAt(5), endsAt(10), endsAt(15));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildBatch } from '../../../common/records/builder.ts';
 import type { LogView } from '../../backup/leader-log.ts';
-import { type ForkedLogs, findCut } from './find-cut.ts';
+import { type ForkedLogs, findTruncationPoint } from './find-truncation-point.ts';
 
 /** Each batch has ten records. Records from `ownFrom` onward exist only in this log. */
 function log(start: number, end: number, ownFrom = end): LogView {
@@ -14,9 +14,9 @@ function log(start: number, end: number, ownFrom = end): LogView {
   return { start, end, read };
 }
 
-async function cutOf(logs: Partial<ForkedLogs>): Promise<number> {
+async function truncationOf(logs: Partial<ForkedLogs>): Promise<number> {
   const usual = { local: log(0, 1100, 1000), source: log(0, 2000), switchedAt: 1000, diskStart: 0, isCompacted: false };
-  return (await findCut({ topic: 't', partition: 0, isQueue: false, ...usual, ...logs })).cutAt;
+  return (await findTruncationPoint({ topic: 't', partition: 0, isQueue: false, ...usual, ...logs })).cutAt;
 }
 
 for (const [name, logs, cut] of [
@@ -62,10 +62,13 @@ for (const [name, logs, cut] of [
   ['a queue that has deleted no records is truncated to the failover offset', { isQueue: true }, 1000],
   ['a tiered log can be truncated below its local log start offset', { diskStart: 1010 }, 1000],
 ] as const) {
-  test(name, async () => assert.equal(await cutOf(logs), cut));
+  test(name, async () => assert.equal(await truncationOf(logs), cut));
 }
 
 test('truncating tiered records that the source cannot replace is reported as a conflict with a remedy', async () => {
   const remedy = /sluice backup create/;
-  await assert.rejects(cutOf({ diskStart: 1010, source: log(1000, 2000) }), { message: /remote segment/, remedy });
+  await assert.rejects(truncationOf({ diskStart: 1010, source: log(1000, 2000) }), {
+    message: /remote segment/,
+    remedy,
+  });
 });

@@ -1,6 +1,6 @@
 /**
- * Decides which commits fall after a cut. A transaction is included if any of its markers is below the cut's end
- * offsets.
+ * Decides which commits fall after a consistency point. A transaction is included if any of its markers is below the
+ * consistency point's end offsets.
  */
 import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { Offset, ProducerId } from '../../../common/base/units.ts';
@@ -15,24 +15,24 @@ const LAST_PAUSE_MS = 25;
 
 export class CommitSorter {
   readonly #before: Ends;
-  readonly #cut: Ends;
+  readonly #point: Ends;
   readonly #after: Ends;
   readonly #producers = new Map<ProducerId, { early: NamedCommit[]; late: NamedCommit[] }>();
 
   /**
-   * A transaction with a marker below `before` has all of its markers below `cut`. A transaction with a marker below
-   * `cut` has all of its records below `after`.
+   * A transaction with a marker below `before` has all of its markers below `point`. A transaction with a marker below
+   * `point` has all of its records below `after`.
    */
-  constructor(before: Ends, cut: Ends, after: Ends) {
+  constructor(before: Ends, point: Ends, after: Ends) {
     this.#before = before;
-    this.#cut = cut;
+    this.#point = point;
     this.#after = after;
   }
 
   add(name: string, commit: Commit): void {
     if (isBelow(this.#before, name, commit.offset)) return;
     const { early, late } = getOrCreate(this.#producers, commit.producerId, () => ({ early: [], late: [] }));
-    (isBelow(this.#cut, name, commit.offset) ? early : late).push({ ...commit, name });
+    (isBelow(this.#point, name, commit.offset) ? early : late).push({ ...commit, name });
   }
 
   get hasCommits(): boolean {

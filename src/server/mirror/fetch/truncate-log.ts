@@ -17,11 +17,16 @@ interface Truncation {
  * Durably truncates a leader's log to `offset`. A tiered log may be truncated further, but not below `lowest`.
  * Idempotent.
  */
-export async function cutLog(partition: Partition, offset: Offset, signal: AbortSignal, lowest = 0): Promise<void> {
+export async function truncateLog(
+  partition: Partition,
+  offset: Offset,
+  signal: AbortSignal,
+  lowest = 0,
+): Promise<void> {
   const { log, leadership, topic } = partition;
   const { startOffset } = log;
   const name = partitionName(topic, partition.partition);
-  const cut = offset < log.nextOffset ? await prepareTruncation(partition, offset, signal) : undefined;
+  const truncation = offset < log.nextOffset ? await prepareTruncation(partition, offset, signal) : undefined;
   await log.flush();
   signal.throwIfAborted();
   const isUnchanged = partition.leadership === leadership && partition.log === log && log.startOffset === startOffset;
@@ -43,16 +48,16 @@ export async function cutLog(partition: Partition, offset: Offset, signal: Abort
       `Save them with "${restoreCommand('URL', partition.topicId, `--as=${topic}-saved`)}", and delete ${topic}. URL is the brokers' sluice.remote.storage.url.`,
     );
   }
-  if (cut === undefined) return;
-  assert(cut.end <= offset, 'truncation leaves no record at or above the target offset');
-  if (cut.end < lowest) throw tieredTail(partition, offset);
+  if (truncation === undefined) return;
+  assert(truncation.end <= offset, 'truncation leaves no record at or above the target offset');
+  if (truncation.end < lowest) throw tieredTail(partition, offset);
   if (
     leadership.epochStartOffset !== log.nextOffset ||
     log.epochs.epochOf(log.endOffset - 1) >= leadership.state.leaderEpoch
   ) {
     throw new SluiceError('FENCED_LEADER_EPOCH', `${name} is waiting for a new leader epoch`, { retriable: true });
   }
-  partition.imported.cut(cut.truncate);
+  partition.imported.truncate(truncation.truncate);
   await log.flush();
 }
 
@@ -69,11 +74,11 @@ async function prepareTruncation(partition: Partition, end: Offset, signal: Abor
   if (localStartOffset === startOffset) return onDisk;
   if (tier === undefined)
     throw new SluiceError('REPLICA_NOT_AVAILABLE', 'remote storage is not configured on this broker');
-  const remote = await tier.findCut(end, signal);
+  const remote = await tier.findTruncationPoint(end, signal);
   if (remote === undefined) {
-    const cut = await afterFirstBatch(partition);
+    const truncation = await afterFirstBatch(partition);
     // The log may start with a gap that extends beyond the truncation offset.
-    return cut.end <= end ? cut : emptied;
+    return truncation.end <= end ? truncation : emptied;
   }
   return remote.offset >= localStartOffset ? onDisk : { end: remote.offset, truncate: () => log.startFromTier(remote) };
 }

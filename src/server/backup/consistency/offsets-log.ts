@@ -1,4 +1,7 @@
-/** Reads `__consumer_offsets` to find the offsets that transactions commit during a cut. No API exposes this. */
+/**
+ * Reads `__consumer_offsets` to find the offsets that transactions commit during a consistency point. No API exposes
+ * this.
+ */
 
 import { listTopics } from '../../../client/admin/topics.ts';
 import { getOrCreate } from '../../../common/base/collections/maps.ts';
@@ -62,7 +65,7 @@ export async function readOffsetsCommits(
         fetchOffset < log.endOffset && wholeBatchBytes(records, at) > 0;
         at += wholeBatchBytes(records, at)
       ) {
-        // A commit from after the cut may have replaced one from before it.
+        // A commit from after the consistency point may have replaced one from before it.
         if (batch.showsCompaction(records, at, fetchOffset)) return undefined;
         fetchOffset = batch.lastOffset(records, at) + 1;
         const [bits, producerId] = [batch.attributes(records, at), batch.producerId(records, at)];
