@@ -31,7 +31,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     admin/mirror-arguments admin/reassignment-plan`,
   'client/queue': `job job-lookup job-queue job-record queue queue-leaders queue-options queue-setup
     admin/dead-letters admin/queue-counts admin/queues admin/redrive`,
-  'client/schemas': `cluster-credentials copy-value find-registry load-schema own-registry protobuf-types record-decoder
+  'client/schemas': `cluster-credentials copy-value find-registry load-schema built-in-registry protobuf-types record-decoder
     record-encoder registry-client registry-contents registry-errors registry-import registry-options registry-types
     schema-cache schema-diff schema-reads schema-sends serde-settings serdes snapshots
     internal-topics/internal-topics`,
@@ -86,7 +86,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     quorums/zookeeper/quorum-options quorums/zookeeper/zookeeper-quorum`,
   'server/mirror': `parts control/commands control/coordinator control/frames control/peers control/store
     control/cutover-notes fetch/mirror-fetcher-manager follow/following source/open-source`,
-  'server/node': `check-start live-config node backups/own-transport http/broker-status http/http-address
+  'server/node': `check-start live-config node backups/local-transport http/broker-status http/http-address
     http/node-http http/routes identity/node-directories identity/node-settings identity/older-metadata`,
   'server/object-store': `object-store open-object-store operations store-url credentials/msk-hosts
     credentials/msk-tokens`,
@@ -101,7 +101,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     served-partition statistics throttle follower/response-memory follower/tier-start leader/acknowledgements
     leader/busy-followers leader/isr-proposals reads/fetch-partitions reads/load-batches reads/offset-lookup
     reads/partition-fetch reads/replica-selector routing/leaders routing/topic-follower stream/leader-stream`,
-  'server/state': `config-policies marked-configs own-state topic-policy earlier-releases/plain-queues
+  'server/state': `config-policies marked-configs sluice-state topic-policy earlier-releases/plain-queues
     earlier-releases/rejected-directories`,
   'server/storage': `cleaner/cleaning-engine cleaner/log-cleaner cleaner/removal-limits cleaner/worker-engine
     directories/checkpoint-file directories/log-directory directories/log-directory-errors directories/log-manager

@@ -1,18 +1,18 @@
 /** Generates docs/internals/formats.md from the table of own state. The prose of each row is here, so no broker loads it. */
-import { FOREIGN_CONFIGS, OWN_STATE, type StateRow } from '../../src/server/state/own-state.ts';
+import { FOREIGN_CONFIGS, SLUICE_STATE, type StateRow } from '../../src/server/state/sluice-state.ts';
 import { table, writeGenerated } from './generated-page.ts';
 
-type Place = keyof typeof OWN_STATE;
+type Place = keyof typeof SLUICE_STATE;
 type Section<P extends Place> = {
   readonly title: string;
   readonly intro?: string;
-  readonly rows: Record<(typeof OWN_STATE)[P][number][0], string>;
+  readonly rows: Record<(typeof SLUICE_STATE)[P][number][0], string>;
 };
 
 const HEAD = `# Sluice-specific storage formats
 
 Sluice stores records and metadata in Kafka's formats. This page lists all the additional state that Sluice persists. The
-page is generated from \`src/server/state/own-state.ts\`. To add an entry, see
+page is generated from \`src/server/state/sluice-state.ts\`. To add an entry, see
 [Add persistent state](../../CONTRIBUTING.md#add-persistent-state).
 
 | Column | Meaning |
@@ -33,7 +33,7 @@ page is generated from \`src/server/state/own-state.ts\`. To add an entry, see
 | accepted | The node silently uses whatever state it finds. Any behavior that depended on lost state no longer applies. |
 | - | The failure cannot affect this state in isolation, or has no effect. |
 
-The tests in \`test/integration/own-state\` verify the Lost, Older and Copied columns on a single node. A few cases are instead
+The tests in \`test/integration/sluice-state\` verify the Lost, Older and Copied columns on a single node. A few cases are instead
 covered by a reference to another test, or by starting a node that never had the state. The remaining columns are based on
 code inspection.
 `;
@@ -234,7 +234,7 @@ const code = (name: string): string => (name.includes(' ') ? name : `\`${name}\`
 function section(place: Place): string {
   const { title, intro, rows } = SECTIONS[place];
   const heads = ['Name', 'Content', 'Owner, codec', 'Since', 'Copied by', 'Lost', 'Older', 'Copied', 'Kafka'];
-  const lines = OWN_STATE[place].map(
+  const lines = SLUICE_STATE[place].map(
     ([name, owner, codec, since, copiedBy, lost, older, copied, inKafka]: StateRow) => [
       code(name),
       (rows as Record<string, string>)[name]!,
@@ -266,5 +266,5 @@ function foreignConfigs(): string {
   return `## Standard Kafka configs\n\n${intro}\n\n${table(['Names', 'Copied by', 'Rule'], rows)}`;
 }
 
-const sections = (Object.keys(OWN_STATE) as Place[]).map(section);
+const sections = (Object.keys(SLUICE_STATE) as Place[]).map(section);
 writeGenerated('docs/internals/formats.md', [HEAD, ...sections, foreignConfigs()].join('\n'));

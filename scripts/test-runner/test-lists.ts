@@ -27,7 +27,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/integration/restricted-users.test.ts',
   'test/integration/small-container.test.ts',
   'test/integration/recover-quorum.test.ts',
-  'test/integration/own-state/table.test.ts',
+  'test/integration/sluice-state/table.test.ts',
   'test/integration/restored-controllers.test.ts',
   'test/integration/packages.test.ts',
   'test/integration/plan-harms.test.ts',

@@ -27,7 +27,7 @@ export async function clusterReport(running: RunningCluster): Promise<string> {
   ].join('\n');
   if (isClosed) return `The cluster is closed.\n${ending}`;
   if (stopped.length === brokers.length) return `All brokers are stopped.\n${ending}`;
-  const admin = running.ownClient.admin();
+  const admin = running.internalClient.admin();
   const topics = [...(running.image?.topics.byName.values() ?? [])]
     .filter(({ name }) => !isInternalTopic(name))
     .sort((left, right) => (left.name < right.name ? -1 : 1));

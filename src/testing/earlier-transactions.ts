@@ -13,7 +13,7 @@ import { until } from './until.ts';
 interface ResetCluster {
   readonly brokers: readonly TestNode[];
   checkOpen(): void;
-  ownConnections(): Cluster;
+  internalConnections(): Cluster;
 }
 
 const MAX_IDS = 10_000;
@@ -50,7 +50,7 @@ export class EarlierTransactions {
 
   async #restore(transaction: Transaction): Promise<void> {
     const { transactionalId } = transaction;
-    await using connections = this.#cluster.ownConnections();
+    await using connections = this.#cluster.internalConnections();
     const problem = async (): Promise<string | undefined> => {
       this.#cluster.checkOpen();
       // This creates the topic of the coordinator.

@@ -7,7 +7,7 @@ import type { MetadataRequest } from '../common/protocol/apis/metadata.ts';
 import { ErrorCode } from '../common/protocol/error-codes.ts';
 import { SYSTEM_TOPICS } from '../server/config/system-topics.ts';
 import { type MetadataImage, topicConfigsOf } from '../server/metadata/image.ts';
-import { configRules } from '../server/state/own-state.ts';
+import { configRules } from '../server/state/sluice-state.ts';
 import type { TestNode } from './test-node.ts';
 
 const MAX_CREATION_MS = 30_000;

@@ -39,7 +39,7 @@ export async function moveLeader(
     if (leader === before.leader) return;
     const replaced = before.replicas.includes(leader) ? leader : before.leader;
     const replicas = [leader, ...before.replicas.filter((each) => each !== replaced)];
-    const admin = cluster.ownClient.admin();
+    const admin = cluster.internalClient.admin();
     succeed(await admin.reassignPartitions([{ topic, partition, replicas }]));
     const problem = () =>
       current().addingReplicas.length === 0 ? undefined : `broker ${leader} is still copying ${name}`;

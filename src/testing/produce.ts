@@ -26,7 +26,7 @@ export async function produce<K, V>(
   checkOptions(checked('serializers', serializers, anObject), { key: serializer, value: serializer });
   const named = list.flatMap(({ partition }) => partition ?? []);
   await checkAvailable(running, { topic, partitions: named.length === list.length ? named : undefined, writes: true });
-  const client = running.ownClient;
+  const client = running.internalClient;
   if (running.image?.topics.byName.has(topic) === false) {
     for (const outcome of await client.admin().createTopics([{ name: topic }])) {
       if (!outcome.ok && outcome.error.code !== 'TOPIC_ALREADY_EXISTS') throw outcome.error;

@@ -54,7 +54,7 @@ async function read<K, V>(
   const key = deserializers.key ?? (asText as Deserializer<K>);
   const value = deserializers.value ?? (asText as Deserializer<V>);
   const records: ReceivedRecord<K, V>[] = [];
-  const cluster = running.ownConnections();
+  const cluster = running.internalConnections();
   const schemas = SchemaReads.for(cluster, { key, value }, () => undefined);
   try {
     const reader = await PartitionReader.open(cluster, { partitions: [topic], until: 'end', ...reading });

@@ -37,7 +37,7 @@ import { Waits } from './waits.ts';
 import { waitsForTime } from './waits-for-time.ts';
 
 /** The client ID of requests sent by the cluster's own methods. */
-export const OWN_CLIENT_ID = 'sluice-test-cluster';
+export const INTERNAL_CLIENT_ID = 'sluice-test-cluster';
 
 const MAX_SETTLE_MS = 30_000;
 
@@ -45,10 +45,10 @@ export class RunningCluster {
   readonly options: AllOptions;
   readonly initialTopics: InitialTopics;
   readonly clock: ClusterClock = new ClusterClock(() => waitsForTime(this.brokers));
-  readonly faults: RequestFaults = new RequestFaults(this, OWN_CLIENT_ID);
+  readonly faults: RequestFaults = new RequestFaults(this, INTERNAL_CLIENT_ID);
   readonly earlierTransactions: EarlierTransactions = new EarlierTransactions(this);
   readonly startPositions: StartPositions = new StartPositions(this);
-  readonly strayTopics: StrayTopics = new StrayTopics(this, OWN_CLIENT_ID);
+  readonly strayTopics: StrayTopics = new StrayTopics(this, INTERNAL_CLIENT_ID);
   readonly handlerErrors = new HandlerErrors();
   readonly recordAges = new RecordAges();
   readonly seenJobs = new SeenJobs();
@@ -65,7 +65,7 @@ export class RunningCluster {
   readonly #temporaryDirectories: string[] = [];
   #separateController: TestNode | undefined;
   #registryProxy: RegistryProxy | undefined;
-  #ownClient: Client | undefined;
+  #internalClient: Client | undefined;
   /** A producer that outlives a reset keeps its id. The records of another one with that id would be dropped as duplicates. */
   #firstProducerId: ProducerId = 0;
   #closing: Promise<void> | undefined;
@@ -116,16 +116,16 @@ export class RunningCluster {
   }
 
   /** A client with all permissions. A reset replaces it. */
-  get ownClient(): Client {
-    this.#ownClient ??= this.openClient({ clientId: OWN_CLIENT_ID, tracing: false }, OWN_USER);
-    return this.#ownClient;
+  get internalClient(): Client {
+    this.#internalClient ??= this.openClient({ clientId: INTERNAL_CLIENT_ID, tracing: false }, OWN_USER);
+    return this.#internalClient;
   }
 
   /** Opens new connections with all permissions. The caller must close them. */
-  ownConnections(): Cluster {
+  internalConnections(): Cluster {
     this.checkOpen();
     const { brokers, ...login } = this.clientSettings(OWN_USER).sluice;
-    return new Cluster({ ...login, bootstrapServers: brokers, clientId: OWN_CLIENT_ID });
+    return new Cluster({ ...login, bootstrapServers: brokers, clientId: INTERNAL_CLIENT_ID });
   }
 
   /** Throws INVALID_ARGUMENT. */
@@ -253,7 +253,7 @@ export class RunningCluster {
   async #startEmpty(): Promise<void> {
     await this.#separateController?.start();
     await this.initialTopics.createAfter(() => this.#startBrokers(), this.controller);
-    if (this.options.users !== undefined) await this.#security.createUsers(this.ownClient.admin());
+    if (this.options.users !== undefined) await this.#security.createUsers(this.internalClient.admin());
     await this.settle();
   }
 
@@ -275,7 +275,7 @@ export class RunningCluster {
     const clients = [...this.#clients];
     this.#clients.clear();
     this.unsent.clear();
-    this.#ownClient = undefined;
+    this.#internalClient = undefined;
     await Promise.allSettled(clients.map((client) => client.close({ timeoutMs: 0 })));
   }
 }

@@ -34,7 +34,7 @@ const APPLY_MS = 100;
 
 export class StrayTopics {
   readonly #cluster: Cluster;
-  readonly #ownClientId: string;
+  readonly #internalClientId: string;
   /** The names that resets have removed, oldest first. */
   readonly #earlier = new Set<string>();
   readonly #strays = new Map<string, Stray>();
@@ -43,9 +43,9 @@ export class StrayTopics {
   /** By topic that is being replaced. The request waits for the returned promise. */
   readonly #onMetadata = new Map<string, (connection: Connection) => Promise<unknown>>();
 
-  constructor(cluster: Cluster, ownClientId: string) {
+  constructor(cluster: Cluster, internalClientId: string) {
     this.#cluster = cluster;
-    this.#ownClientId = ownClientId;
+    this.#internalClientId = internalClientId;
   }
 
   beforeReset(): void {
@@ -70,7 +70,7 @@ export class StrayTopics {
 
   /** Returns what the request must wait for, if anything. */
   onRequest(api: string, { body, header, connection }: DecodedRequest): Promise<unknown> | undefined {
-    if (header.clientId === this.#ownClientId) return undefined;
+    if (header.clientId === this.#internalClientId) return undefined;
     if (api === 'ApiVersions' && !this.#connections.has(connection)) {
       this.#connections.set(connection, header.clientId);
       connection.onClose(() => this.#connections.delete(connection));

@@ -168,7 +168,7 @@ class Lags {
     const name = partitionName(topic, partition);
     const range = `${next}-${end}`;
     if (this.#counted.get(name)?.range === range) return this.#counted.get(name)!.records;
-    const connections = this.#cluster.ownConnections();
+    const connections = this.#cluster.internalConnections();
     let records = 0;
     try {
       const bounds = { from: { offset: next }, until: () => end, isolation: 'read_committed' } as const;

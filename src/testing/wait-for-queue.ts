@@ -51,7 +51,7 @@ export async function waitForQueue(
     if (!hadJobs.includes(true)) return `queue ${name} has not received any jobs`;
     if (findGroup(cluster, groupId) === undefined) return `queue ${name} has never had a worker in group ${groupId}`;
     try {
-      queue = await cluster.ownClient.admin().describeQueue(groupId);
+      queue = await cluster.internalClient.admin().describeQueue(groupId);
     } catch (error) {
       if (error instanceof SluiceError && (error.retriable || error.code === 'GROUP_ID_NOT_FOUND'))
         return error.message;

@@ -14,8 +14,8 @@ import { getTelemetrySubscriptions } from '../../src/common/protocol/apis/get-te
 import { listConfigResources } from '../../src/common/protocol/apis/list-config-resources.ts';
 import { sluiceQuery } from '../../src/common/protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
-import { OWN_TAG } from '../../src/common/protocol/own-tag.ts';
 import { api, bool, message } from '../../src/common/protocol/schema.ts';
+import { SLUICE_TAG } from '../../src/common/protocol/sluice-tag.ts';
 import { loadBrokerConfig } from '../../src/server/config/load-broker-config.ts';
 import { NodeHttp } from '../../src/server/node/http/node-http.ts';
 import { startNode } from '../../src/server/node/node.ts';
@@ -126,7 +126,7 @@ it('older consoles (78167f8) can still query through tagged fields instead of Sl
   assert.equal((await channel.request(sluiceQuery, 0, tooMany)).errorCode, ErrorCode.INVALID_REQUEST);
 
   // After an ordinary response, such a console measures the cluster itself.
-  const fields = { ...describeLogDirs.request.fields, wantsConsoleSample: bool('2+', { tag: OWN_TAG }) };
+  const fields = { ...describeLogDirs.request.fields, wantsConsoleSample: bool('2+', { tag: SLUICE_TAG }) };
   const older = api({
     key: 35,
     name: 'DescribeLogDirs',

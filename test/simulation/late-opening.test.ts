@@ -16,7 +16,7 @@ import type { SimulatedDirectory } from '../../src/server/system/files/simulated
 import type { SimulatedFile } from '../../src/server/system/files/simulated-file.test-support.ts';
 import { ClusterSampler } from '../../src/tools/console/history/cluster-sampler.ts';
 import { topicSeries } from '../../src/tools/console/history/frames.ts';
-import { ownBroker } from '../../src/tools/console/history/own-broker.ts';
+import { localBroker } from '../../src/tools/console/history/local-broker.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { ClusterWorld } from './cluster-world.ts';
 
@@ -107,7 +107,7 @@ test("the console samples the local broker's logs without ListOffsets or Describ
   await scene.restart();
   await scene.untilChecked();
   const services = scene.host.services!;
-  const sampler = new ClusterSampler(scene.client, scene.admin, ownBroker(services));
+  const sampler = new ClusterSampler(scene.client, scene.admin, localBroker(services));
   // ListOffsets and DescribeLogDirs call it.
   const requests = context.mock.method(services.replicas, 'untilChecked').mock;
   await scene.run(sampler.read());

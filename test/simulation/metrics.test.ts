@@ -13,7 +13,7 @@ import { totalLag } from '../../src/tools/console/api/snapshot/cluster-snapshot.
 import { SnapshotReader } from '../../src/tools/console/api/snapshot/snapshot-reader.ts';
 import { ClusterSampler } from '../../src/tools/console/history/cluster-sampler.ts';
 import { CLUSTER, groupSeries, topicSeries } from '../../src/tools/console/history/frames.ts';
-import { ownBroker } from '../../src/tools/console/history/own-broker.ts';
+import { localBroker } from '../../src/tools/console/history/local-broker.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { ClusterWorld } from './cluster-world.ts';
 import { describedMetrics, findFalseMetrics, scrapedMetrics } from './metric-invariants.ts';
@@ -93,7 +93,7 @@ test("scrapes and the console's history report lags and newest records without o
   await watch(20);
   assert.deepEqual(await scrape(), truth);
   assert.deepEqual(await newest(), before);
-  const sample = await run(new ClusterSampler(client, admin, ownBroker(host.services!)).read());
+  const sample = await run(new ClusterSampler(client, admin, localBroker(host.services!)).read());
   const [, , lag, seconds] = sample.get(groupSeries('g'))!;
   assert.deepEqual([lag, seconds! > 0], [MANY, true]);
   assert.equal([...host.services!.replicas.unopened()].length, MANY);

@@ -51,7 +51,7 @@ export function checkOptions<T extends object>(
 }
 
 /** Maps option names from other libraries to ours, where they are too different for a spelling suggestion. */
-const OWN_NAMES: ReadonlyMap<string, string> = new Map([
+const SLUICE_NAMES: ReadonlyMap<string, string> = new Map([
   ['fromBeginning', 'offsetReset'],
   ['ssl', 'tls'],
   ['tz', 'timeZone'],
@@ -60,7 +60,7 @@ const OWN_NAMES: ReadonlyMap<string, string> = new Map([
 ]);
 
 function unknownOption(name: string, known: readonly string[]): SluiceError {
-  const nearest = known.find((each) => each === OWN_NAMES.get(name)) ?? nearestName(name, known);
+  const nearest = known.find((each) => each === SLUICE_NAMES.get(name)) ?? nearestName(name, known);
   const hint = nearest === undefined ? '' : `; did you mean ${nearest}?`;
   return new SluiceError('INVALID_OPTION', `unknown option ${name}${hint}`, {
     remedy:

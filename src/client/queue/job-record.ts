@@ -117,7 +117,7 @@ export function toJobRecord<V>(clock: Clock, topic: string, value: V, options: A
     throw invalidOption('a job cannot have both delayMs and at', 'Remove one of the two options.');
   const delayOption = delayOptionOf(options);
   const dueMs = delayOption === undefined ? undefined : dueTime(options, clock.wallMs());
-  const headers = ownHeaders(options.headers);
+  const headers = userHeaders(options.headers);
   if (id !== undefined) headers.push({ key: JOB_ID_HEADER, value: id });
   if (name !== undefined) headers.push({ key: JOB_NAME_HEADER, value: name });
   if (priority !== undefined) headers.push({ key: JOB_PRIORITY_HEADER, value: String(priority) });
@@ -166,7 +166,7 @@ function dueTimeIn(headers: readonly Header[]): Timestamp | undefined {
  * Drops the queue's own headers. A handler may forward its record's headers to a new job, which would then get the same
  * ID.
  */
-function ownHeaders(headers: AddOptions['headers']): Header[] {
+function userHeaders(headers: AddOptions['headers']): Header[] {
   if (headers === undefined) return [];
   const list: Header[] = Array.isArray(headers)
     ? headers

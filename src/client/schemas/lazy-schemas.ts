@@ -16,7 +16,7 @@ export class LazySchemas {
   }
 
   /** Whether the schema IDs come from the cluster's own registry, so that they mean nothing in another cluster. */
-  get usesOwnRegistry(): boolean {
+  get usesBuiltInRegistry(): boolean {
     return this.#settings.registry === undefined;
   }
 
@@ -28,7 +28,7 @@ export class LazySchemas {
 
   #dropIfOfFormerCluster(): void {
     if (this.#clusterGeneration === this.#context.cluster.generation) return;
-    if (this.#opened === undefined || !this.usesOwnRegistry) return;
+    if (this.#opened === undefined || !this.usesBuiltInRegistry) return;
     this.#opened = undefined;
     this.#opening = undefined;
   }

@@ -64,8 +64,8 @@ export class SchemaSends {
     });
   }
 
-  get usesOwnRegistry(): boolean {
-    return this.key?.usesOwnRegistry === true || this.value?.usesOwnRegistry === true;
+  get usesBuiltInRegistry(): boolean {
+    return this.key?.usesBuiltInRegistry === true || this.value?.usesBuiltInRegistry === true;
   }
 
   /** Whether the record can be serialized now without overtaking another. */
@@ -150,8 +150,8 @@ class TopicEncoders implements Serializer<unknown> {
     return this.#source !== this.#schemas.opened || !this.#encoders.has(topic);
   }
 
-  get usesOwnRegistry(): boolean {
-    return this.#schemas.usesOwnRegistry;
+  get usesBuiltInRegistry(): boolean {
+    return this.#schemas.usesBuiltInRegistry;
   }
 
   /** Never rejects: resolves to the error, if any. */

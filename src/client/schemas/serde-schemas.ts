@@ -14,10 +14,10 @@ import { asSluiceError, invalidOption } from '../base/errors.ts';
 import type { ContentPlace } from '../base/serializers.ts';
 import { parseWith, type StandardSchema } from '../base/standard-schema.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { builtInRegistry, noRegistry } from './built-in-registry.ts';
 import { generatedDecoder, withGeneratedFiles } from './generated-protobuf.ts';
 import { unadjustedJsonSchemaOf } from './library-json-schema.ts';
 import { contextPrefix, inContextOf, LoadedSchema, loadSchema, resolveReferences } from './load-schema.ts';
-import { noRegistry, ownRegistry } from './own-registry.ts';
 import { PartEncoder } from './record-encoder.ts';
 import { RegistryClient } from './registry-client.ts';
 import type { SchemaReference, SchemaText, SchemaVersion } from './registry-types.ts';
@@ -53,7 +53,7 @@ export class SerdeSchemas {
     const { operationTimeoutMs } = cluster.options;
     const registry =
       settings.registry === undefined
-        ? await ownRegistry(cluster, { signal })
+        ? await builtInRegistry(cluster, { signal })
         : new RegistryClient({ operationTimeoutMs, ...settings.registry }, { signal });
     if (registry === undefined) throw noRegistry('pass the URL of an external registry in the registry option');
     const { type, schema } = settings;

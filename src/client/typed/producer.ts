@@ -134,7 +134,7 @@ export class Producer<K, V> implements AsyncDisposable {
     this.#producer = create(options);
     this.#cluster = cluster;
     this.#schemas = SchemaSends.for(cluster, key, value);
-    if (this.#schemas?.usesOwnRegistry) this.#producer.useClusterSchemas();
+    if (this.#schemas?.usesBuiltInRegistry) this.#producer.useClusterSchemas();
     this.#key = this.#schemas === undefined ? key : (this.#schemas.key ?? snapshotSerializer(key));
     this.#value = this.#schemas === undefined ? value : (this.#schemas.value ?? snapshotSerializer(value));
     this.#isTransactional = options.transactionalId !== undefined;

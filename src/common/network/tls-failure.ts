@@ -25,11 +25,11 @@ export function handshakeFailure(error: Error, socket: TLSSocket): string | unde
   const alert = CERTIFICATE_ALERT.exec(code)?.[1];
   if (alert === undefined) return REASONS[code] ?? error.message;
   const verdict = alert.toLowerCase().replaceAll('_', ' ');
-  return `the client rejected this listener's certificate: ${verdict}${ownCertificate(socket)}`;
+  return `the client rejected this listener's certificate: ${verdict}${localCertificate(socket)}`;
 }
 
 /** Few clients say why they reject a certificate, so log its validity period and hostnames. */
-function ownCertificate(socket: TLSSocket): string {
+function localCertificate(socket: TLSSocket): string {
   const certificate = socket.getX509Certificate();
   if (certificate === undefined) return '';
   const { validFrom, validTo, subjectAltName = 'no host name' } = certificate;

@@ -28,7 +28,7 @@ export interface DeadLetter {
 }
 
 const KAFKA_PREFIX = '__dlq.errors.';
-const OWN_PREFIX = 'sluice-dlq-';
+const SLUICE_PREFIX = 'sluice-dlq-';
 const HEADERS = {
   topic: `${KAFKA_PREFIX}topic`,
   partition: `${KAFKA_PREFIX}partition`,
@@ -36,9 +36,9 @@ const HEADERS = {
   group: `${KAFKA_PREFIX}group`,
   deliveryCount: `${KAFKA_PREFIX}delivery.count`,
   message: `${KAFKA_PREFIX}message`,
-  reason: `${OWN_PREFIX}reason`,
-  content: `${OWN_PREFIX}content`,
-  timestamp: `${OWN_PREFIX}timestamp`,
+  reason: `${SLUICE_PREFIX}reason`,
+  content: `${SLUICE_PREFIX}content`,
+  timestamp: `${SLUICE_PREFIX}timestamp`,
 } as const satisfies Record<keyof DeadLetter, string>;
 const FIELDS = Object.keys(HEADERS) as (keyof DeadLetter)[];
 
@@ -54,7 +54,7 @@ export function deadLetterHeaders(letter: DeadLetter): NewHeader[] {
  * producer cannot forge them.
  */
 export function isKeptHeader({ key }: { readonly key: string }): boolean {
-  return !key.startsWith(KAFKA_PREFIX) && !key.startsWith(OWN_PREFIX) && key !== DELIVER_AT_HEADER;
+  return !key.startsWith(KAFKA_PREFIX) && !key.startsWith(SLUICE_PREFIX) && key !== DELIVER_AT_HEADER;
 }
 
 /** Returns undefined if these are not the headers of a dead-letter record. */

@@ -17,7 +17,7 @@ import { type Job, MAX_PARALLEL, nameOf, someOf } from './job.ts';
 import { EFFECTIVE_CONFIGS, isJobQueue, type Manifest, type SavedPartition, type SavedTopic } from './manifest.ts';
 import { PartitionBackup, type PartitionBackupPlan } from './partition-backup.ts';
 import type { SavingJob } from './parts.ts';
-import { describeAll, ownConfigs } from './save-settings.ts';
+import { describeAll, explicitConfigs } from './save-settings.ts';
 import { isInternal, isSelected, type Selection } from './select-topics.ts';
 
 export interface LogEnds {
@@ -180,7 +180,7 @@ export class ClusterBackup {
           (least, { replicas }) => Math.min(least, replicas.length),
           Infinity,
         );
-        const configs = ownConfigs(job, described, 'topic');
+        const configs = explicitConfigs(job, described, 'topic');
         this.#topics.set(name, { name, id, replicationFactor, configs, effectiveConfigs, partitions: [] });
       }
     }

@@ -21,7 +21,7 @@ import { offsetFields } from '../../common/base/exact-values.ts';
 import { inParallel } from '../../common/base/scheduling/semaphore.ts';
 import { sluiceExportUsers } from '../../common/protocol/apis/sluice-export-users.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
-import { configRules } from '../state/own-state.ts';
+import { configRules } from '../state/sluice-state.ts';
 import { type ClusterAccess, type ClusterJob, inChunks, someOf } from './job.ts';
 import type { Configs, Manifest, SavedConfigs, SavedCredential, SavedGroup } from './manifest.ts';
 import type { SavingJob } from './parts.ts';
@@ -81,7 +81,11 @@ export async function describeAll(
 }
 
 /** The configs that are set at the `source` level and are portable to another cluster. */
-export function ownConfigs(job: ClusterJob, { type, name, entries }: ConfigDescription, source: ConfigSource): Configs {
+export function explicitConfigs(
+  job: ClusterJob,
+  { type, name, entries }: ConfigDescription,
+  source: ConfigSource,
+): Configs {
   const own = entries.filter((entry) => entry.source === source && !configRules(entry.name).isKeptByBrokers);
   const saved = own.filter((entry) => entry.value !== null && configRules(entry.name).isInBackups);
   const left = own.filter((entry) => !saved.includes(entry)).map((entry) => entry.name);
@@ -127,7 +131,7 @@ async function saveConfigs(
     names.map((name) => ({ name })),
   );
   return described
-    .map((each) => ({ type, name: each.name, set: ownConfigs(job, each, SOURCES[type]) }))
+    .map((each) => ({ type, name: each.name, set: explicitConfigs(job, each, SOURCES[type]) }))
     .filter(({ set }) => Object.keys(set).length > 0);
 }
 

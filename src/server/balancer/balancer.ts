@@ -29,7 +29,7 @@ export interface BalancerDependencies {
   readonly config: () => BrokerConfig;
   readonly image: () => MetadataImage;
   readonly brokers: Pick<Nodes<BrokerId>, 'request'>;
-  readonly ownLoad: () => Promise<DiskLoad[]>;
+  readonly localLoad: () => Promise<DiskLoad[]>;
   /** Sends SluiceMove to the controller. */
   readonly sendMoves: (moves: SluiceMoveRequest['moves']) => Promise<{
     readonly errorCode: number;
@@ -146,9 +146,9 @@ export class Balancer {
   }
 
   /** Resolves to null if a disk fails or hangs. */
-  ownLoad(): Promise<DiskLoad[] | null> {
-    const { clock, ownLoad } = this.#dependencies;
-    return withTimeout(clock, LOAD_TIMEOUT_MS, ownLoad(), () => null).catch(() => null);
+  localLoad(): Promise<DiskLoad[] | null> {
+    const { clock, localLoad } = this.#dependencies;
+    return withTimeout(clock, LOAD_TIMEOUT_MS, localLoad(), () => null).catch(() => null);
   }
 
   /** Reports the last plan. If there is none, `wantsPreview` builds one from a short measurement. */
@@ -284,7 +284,7 @@ export class Balancer {
 
   /** Resolves to null if the broker cannot measure its disks, or does not support load queries. */
   async #loadOf(id: BrokerId): Promise<readonly DiskLoad[] | null> {
-    if (id === this.#brokerId) return this.ownLoad();
+    if (id === this.#brokerId) return this.localLoad();
     const body = (version: number) => ({ wantsLoad: version >= 1 });
     const request = this.#dependencies.brokers.request(id, sluiceQuery, body, {
       lane: 'load',

@@ -13,7 +13,7 @@ import type { ConnectionLimits } from '../connections/connection-limits.ts';
 import type { ConnectionQuotaConfig } from '../connections/connection-quotas.ts';
 import type { SocketBuffers } from '../connections/listener.ts';
 import { memoryLimits } from '../system/process/memory-limits.ts';
-import { type ResolveHost, resolveHost } from './own-address.ts';
+import { type ResolveHost, resolveHost } from './local-address.ts';
 import { clientQuotaWindows } from './quotas/client-quotas.ts';
 
 const OWN_REQUEST_BYTES = 64 * 1024;
@@ -50,12 +50,12 @@ export async function connectionQuotaConfig(
     windows: clientQuotaWindows(config),
     listeners: new Map(
       [...brokerNames, ...controllerNames]
-        .filter((listener) => hasOwnLimit(config, listener))
+        .filter((listener) => hasListenerLimit(config, listener))
         .map((listener) => [
           listener,
           {
-            maxConnections: ownLimit(config, listener, 'max.connections'),
-            maxCreationsPerSecond: ownLimit(config, listener, 'max.connection.creation.rate'),
+            maxConnections: listenerLimit(config, listener, 'max.connections'),
+            maxCreationsPerSecond: listenerLimit(config, listener, 'max.connection.creation.rate'),
           },
         ]),
     ),
@@ -71,17 +71,17 @@ function namesOf(result: ReturnType<typeof brokerListeners>): string[] {
 const LISTENER_LIMITS = ['max.connections', 'max.connection.creation.rate'] as const;
 type ListenerLimit = (typeof LISTENER_LIMITS)[number];
 
-function ownName(listener: string, option: string): string {
+function listenerOptionName(listener: string, option: string): string {
   return `listener.name.${listener.toLowerCase()}.${option}`;
 }
 
-function hasOwnLimit(config: BrokerConfig, listener: string): boolean {
-  return LISTENER_LIMITS.some((option) => config.hasOwnValue(ownName(listener, option)));
+function hasListenerLimit(config: BrokerConfig, listener: string): boolean {
+  return LISTENER_LIMITS.some((option) => config.hasExplicitValue(listenerOptionName(listener, option)));
 }
 
 /** The option without a listener prefix limits all listeners together. It is not a default for each of them. */
-function ownLimit(config: BrokerConfig, listener: string, option: ListenerLimit): number {
-  return config.hasOwnValue(ownName(listener, option))
+function listenerLimit(config: BrokerConfig, listener: string, option: ListenerLimit): number {
+  return config.hasExplicitValue(listenerOptionName(listener, option))
     ? config.getForListener(listener, option)
     : Number.POSITIVE_INFINITY;
 }
@@ -174,5 +174,5 @@ export function clientSocketBuffers(
 }
 
 function isSet(config: BrokerConfig, listener: string, option: string): boolean {
-  return config.hasOwnValue(option) || config.hasOwnValue(ownName(listener, option));
+  return config.hasExplicitValue(option) || config.hasExplicitValue(listenerOptionName(listener, option));
 }

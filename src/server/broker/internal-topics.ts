@@ -50,6 +50,6 @@ export function withBrokerSettings(
   const named = withInternalSettings(topic, image, config);
   // A controller without a registry creates `_schemas` as an ordinary topic.
   const option = topic.name === SCHEMAS_TOPIC ? undefined : SYSTEM_TOPICS.get(topic.name)?.replicationFactor;
-  const isLeftToController = isSluiceController && option !== undefined && !config.hasOwnValue(option);
+  const isLeftToController = isSluiceController && option !== undefined && !config.hasExplicitValue(option);
   return isLeftToController ? { ...named, replicationFactor: topic.replicationFactor } : named;
 }

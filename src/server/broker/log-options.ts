@@ -40,7 +40,7 @@ export function cleanerSettings(config: BrokerConfig, memory = memoryLimits()): 
   const dedupeBytes = config.get(DEDUPE_BUFFER);
   return {
     enabled: config.get('log.cleaner.enable'),
-    dedupeBufferBytes: config.hasOwnValue(DEDUPE_BUFFER)
+    dedupeBufferBytes: config.hasExplicitValue(DEDUPE_BUFFER)
       ? dedupeBytes
       : Math.min(dedupeBytes, memory.dedupeBufferBytes),
     loadFactor: config.get('log.cleaner.io.buffer.load.factor'),

@@ -118,7 +118,7 @@ export interface BrokerServices extends FeatureServices {
   /** Responds to a request that another broker has forwarded in an envelope. */
   readonly handleEnveloped: FrameHandler;
   /** Handles a request from this broker itself, skipping authentication and authorization. */
-  readonly handleOwn: FrameHandler;
+  readonly handleLocal: FrameHandler;
 }
 
 /** The parts of the features that handlers use. Built by `node/features.ts`. */

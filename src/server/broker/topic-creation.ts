@@ -57,7 +57,7 @@ export class TopicCreation {
 function topicOnFirstUse(name: string, config: BrokerConfig): NewTopic {
   if (internalTopicSettings(name, config) !== undefined) return newTopic(name);
   const own = (option: 'num.partitions' | 'default.replication.factor'): number =>
-    config.hasOwnValue(option) ? config.get(option) : -1;
+    config.hasExplicitValue(option) ? config.get(option) : -1;
   return {
     ...newTopic(name),
     numPartitions: own('num.partitions'),

@@ -58,7 +58,7 @@ export interface BrokerConfig {
   /** The value of this name as it was written, without fallback options. Null if unset. */
   text(name: string): string | null;
   /** Whether this name has a static or dynamic value. */
-  hasOwnValue(name: string): boolean;
+  hasExplicitValue(name: string): boolean;
   sourceOf(name: BrokerOptionName): ConfigSource;
   /** All options in declaration order, followed by the listener-specific values. */
   explain(): ConfigRow[];
@@ -158,7 +158,7 @@ export function createBrokerConfig(
     get: get as BrokerConfig['get'],
     getForListener: getForListener as BrokerConfig['getForListener'],
     text,
-    hasOwnValue: (name) => find(name) !== undefined,
+    hasExplicitValue: (name) => find(name) !== undefined,
     sourceOf: (name) => find(decidingOption(name, text))?.source ?? 'default',
     explain: () => explainRows(given, dynamic, find, (name) => decidingOption(name, text)),
     withoutEffect: () => withoutEffect(given, ignored.options),

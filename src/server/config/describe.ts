@@ -156,7 +156,7 @@ export function describeBrokerConfigs(broker: BrokerConfig, options: DescribeOpt
   const listenerNames = new Set(others.filter((name) => !Object.hasOwn(brokerOptions, name)));
   const names = [...brokerOptionNames, ...listenerNames]
     .filter(wantedNames(options))
-    .filter((name) => !THROTTLE_RATES.has(name) || broker.hasOwnValue(name));
+    .filter((name) => !THROTTLE_RATES.has(name) || broker.hasExplicitValue(name));
   return names.map((name) => {
     const option = findBrokerOption(name);
     const raw = broker.text(name);

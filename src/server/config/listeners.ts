@@ -162,7 +162,8 @@ export function clientAuthOf(
   config: BrokerConfig,
   { listener, protocol }: Pick<Endpoint, 'listener' | 'protocol'>,
 ): string {
-  const applies = protocol === 'SSL' || (protocol === 'SASL_SSL' && config.hasOwnValue(ownClientAuth(listener)));
+  const applies =
+    protocol === 'SSL' || (protocol === 'SASL_SSL' && config.hasExplicitValue(listenerClientAuth(listener)));
   return applies ? config.getForListener(listener, 'ssl.client.auth') : 'none';
 }
 
@@ -172,11 +173,11 @@ export function missingClientAuthOptions(config: BrokerConfig): string[] {
   if (!parsed.ok || config.get('ssl.client.auth') === 'none') return [];
   const names = parsed.endpoints
     .filter(({ protocol }) => protocol === 'SASL_SSL')
-    .map(({ listener }) => ownClientAuth(listener));
-  return names.filter((name) => !config.hasOwnValue(name));
+    .map(({ listener }) => listenerClientAuth(listener));
+  return names.filter((name) => !config.hasExplicitValue(name));
 }
 
-function ownClientAuth(listener: string): string {
+function listenerClientAuth(listener: string): string {
   return `listener.name.${listener.toLowerCase()}.ssl.client.auth`;
 }
 

@@ -94,9 +94,9 @@ export function isInternalTopic(name: string): boolean {
 export type ReplicationFactors = readonly { readonly topic: string; readonly factor: number }[];
 
 /** The internal topic replication factors that this configuration sets explicitly. */
-export function ownReplicationFactors(config: BrokerConfig): ReplicationFactors {
+export function explicitReplicationFactors(config: BrokerConfig): ReplicationFactors {
   return [...SYSTEM_TOPICS].flatMap(([topic, { replicationFactor: option }]) =>
-    config.hasOwnValue(option) ? { topic, factor: Number(config.get(option)) } : [],
+    config.hasExplicitValue(option) ? { topic, factor: Number(config.get(option)) } : [],
   );
 }
 

@@ -72,7 +72,7 @@ export function tieredStorageViolations(config: BrokerConfig): string[] {
   if (isBroker && tierLocation(config) === undefined) {
     lines.push('remote.log.storage.system.enable=true: tiered storage needs a store. Set sluice.remote.storage.url.');
   }
-  if (config.hasOwnValue('remote.log.storage.system.enable') && !config.get('remote.log.storage.system.enable')) {
+  if (config.hasExplicitValue('remote.log.storage.system.enable') && !config.get('remote.log.storage.system.enable')) {
     lines.push('remote.log.storage.system.enable=false: contradicts sluice.remote.storage.url. Remove one of them.');
   }
   if (config.get('sluice.remote.storage.url') && config.get('rsm.config.key.prefix') !== '') {

@@ -6,7 +6,7 @@ import { newRecord } from '../metadata/records.ts';
 import { incrementalAlterConfigs } from './configs.ts';
 import { updateFeatures } from './features.ts';
 import { after, config, type ImageSpec, imageOf, partitionOf, TOPIC, TOPIC_ID } from './image.test-support.ts';
-import { OWN_FEATURES, supportedFeatures } from './registration.ts';
+import { SUPPORTED_FEATURES, supportedFeatures } from './registration.ts';
 
 const SPEC: ImageSpec = {
   brokers: [1, 2, 3],
@@ -53,7 +53,7 @@ test('the cluster default of min.insync.replicas cannot be removed', () => {
 test('enabling ELR sets a cluster-wide min.insync.replicas', () => {
   const { eligibleLeaders: _, ...without } = SPEC;
   let image = imageOf(without);
-  const brokers = [...image.brokers].map(([id, broker]) => [id, { ...broker, features: OWN_FEATURES }] as const);
+  const brokers = [...image.brokers].map(([id, broker]) => [id, { ...broker, features: SUPPORTED_FEATURES }] as const);
   image = { ...image, brokers: new Map(brokers) };
   const featureUpdates = [
     { feature: 'eligible.leader.replicas.version', maxVersionLevel: 1, allowDowngrade: false, upgradeType: 1 },

@@ -18,7 +18,7 @@ import type { ApiError } from './api-error.ts';
 import { minInSyncRecords } from './eligible-leaders.ts';
 import { ELR_FEATURE } from './partition-rules.ts';
 import type { Decision } from './pending-image.ts';
-import { OWN_FEATURES } from './registration.ts';
+import { SUPPORTED_FEATURES } from './registration.ts';
 
 /** Values of `upgradeType`. They say whether a level may be lower than the current one. */
 const UPGRADE = 1;
@@ -79,7 +79,8 @@ function problemOf(image: MetadataImage, { feature, maxVersionLevel: level, upgr
   const finalized = image.features.get(feature);
   const unsupported = unsupportedBy(image, feature, level);
   if (unsupported !== undefined) return unsupported;
-  if (finalized === undefined && !OWN_FEATURES.some(({ name }) => name === feature)) return 'The feature is unknown.';
+  if (finalized === undefined && !SUPPORTED_FEATURES.some(({ name }) => name === feature))
+    return 'The feature is unknown.';
   const current = finalized ?? 0;
   if (level > current && upgradeType !== UPGRADE) return `It is at level ${current}, so this is not a downgrade.`;
   if (level >= current) return undefined;
@@ -113,7 +114,7 @@ function unmetDependency(
 }
 
 function unsupportedBy(image: MetadataImage, feature: string, level: number): string | undefined {
-  const nodes: [string, BrokerImage['features']][] = [['The controller', OWN_FEATURES]];
+  const nodes: [string, BrokerImage['features']][] = [['The controller', SUPPORTED_FEATURES]];
   for (const { id, features } of image.brokers.values()) nodes.push([`Broker ${id}`, features]);
   for (const [id, { features }] of image.controllers) nodes.push([`Controller ${id}`, features]);
   for (const [node, features] of nodes) {

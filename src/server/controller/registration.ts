@@ -13,7 +13,7 @@ import type { BrokerReference, BrokerRegistration } from '../metadata/broker-reg
 import { type BrokerImage, type MetadataImage, UNASSIGNED_DIRECTORY } from '../metadata/image.ts';
 import { applyRecords } from '../metadata/image-builder.ts';
 import { MIN_METADATA_VERSION_LEVEL, supports } from '../metadata/metadata-version.ts';
-import { KRAFT_VERSION_FEATURE, OWN_KRAFT_VERSIONS } from '../metadata/quorums/raft/leadership.ts';
+import { KRAFT_VERSION_FEATURE, SUPPORTED_KRAFT_VERSIONS } from '../metadata/quorums/raft/leadership.ts';
 import {
   GROUP_VERSION_FEATURE,
   GROUP_VERSION_LEVEL,
@@ -44,7 +44,7 @@ export interface Registered {
  * The feature levels that this version of Sluice supports. The order of the first three distinguishes Sluice
  * controllers from Kafka's.
  */
-export const OWN_FEATURES = [
+export const SUPPORTED_FEATURES = [
   { name: ELR_FEATURE, minSupportedVersion: 0, maxSupportedVersion: 1 },
   { name: GROUP_VERSION_FEATURE, minSupportedVersion: 0, maxSupportedVersion: GROUP_VERSION_LEVEL },
   {
@@ -58,15 +58,15 @@ export const OWN_FEATURES = [
 ];
 
 /**
- * The features that a node registers with: `OWN_FEATURES`, `kraft.version`, and any finalized features that only Kafka
- * knows. A node must list every finalized level to join a Kafka cluster. An operator can downgrade the unknown features
- * but not upgrade them.
+ * The features that a node registers with: `SUPPORTED_FEATURES`, `kraft.version`, and any finalized features that only
+ * Kafka knows. A node must list every finalized level to join a Kafka cluster. An operator can downgrade the unknown
+ * features but not upgrade them.
  */
-export function supportedFeatures(image: MetadataImage): typeof OWN_FEATURES {
-  const unknown = [...image.features].filter(([name]) => !OWN_FEATURES.some((own) => own.name === name));
-  const { min, max } = OWN_KRAFT_VERSIONS;
+export function supportedFeatures(image: MetadataImage): typeof SUPPORTED_FEATURES {
+  const unknown = [...image.features].filter(([name]) => !SUPPORTED_FEATURES.some((own) => own.name === name));
+  const { min, max } = SUPPORTED_KRAFT_VERSIONS;
   return [
-    ...OWN_FEATURES,
+    ...SUPPORTED_FEATURES,
     ...unknown.map(([name, level]) => ({ name, minSupportedVersion: 0, maxSupportedVersion: level })),
     { name: KRAFT_VERSION_FEATURE, minSupportedVersion: min, maxSupportedVersion: max },
   ];
@@ -206,7 +206,7 @@ function registerRecord(
     brokerEpoch,
     incarnationId,
     endPoints: endpoints,
-    features: features === undefined || features.length === 0 ? OWN_FEATURES : features,
+    features: features === undefined || features.length === 0 ? SUPPORTED_FEATURES : features,
     rack,
     fenced: unfenced ? false : (existing?.fenced ?? true),
     inControlledShutdown: existing?.inControlledShutdown ?? false,

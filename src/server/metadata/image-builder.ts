@@ -379,10 +379,10 @@ class ImageBuilder {
 const DELETED = new Set<number>();
 
 /** Every Sluice release registers these features first. Kafka uses hash table order, which is different. */
-const FIRST_OWN_FEATURES = [ELR_FEATURE, GROUP_VERSION_FEATURE, METADATA_VERSION_FEATURE];
+const FIRST_SLUICE_FEATURES = [ELR_FEATURE, GROUP_VERSION_FEATURE, METADATA_VERSION_FEATURE];
 
 export function isKafkaController({ features }: ControllerImage): boolean {
-  return FIRST_OWN_FEATURES.some((name, at) => features[at]?.name !== name);
+  return FIRST_SLUICE_FEATURES.some((name, at) => features[at]?.name !== name);
 }
 
 function partitionOf(record: Readonly<PartitionRecord>): PartitionImage {

@@ -20,7 +20,7 @@ import {
   interBrokerListener,
   SECURITY_PROTOCOL_IDS,
 } from '../config/listeners.ts';
-import { ownReplicationFactors } from '../config/system-topics.ts';
+import { explicitReplicationFactors } from '../config/system-topics.ts';
 import { supportedFeatures } from '../controller/registration.ts';
 import { withHostFeature } from '../controller/replica-hosts.ts';
 import { type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
@@ -113,7 +113,7 @@ export class BrokerRole {
         sessionTimeoutMs: config.get('broker.session.timeout.ms'),
         maxDuplicateWaitMs: config.get('initial.broker.registration.timeout.ms'),
         maxHandOverMs,
-        replicationFactors: ownReplicationFactors(config),
+        replicationFactors: explicitReplicationFactors(config),
         offlineLogDirs: () => logs.directories().flatMap(({ id, online }) => (id === undefined || online ? [] : [id])),
         cordonedLogDirs: () => {
           const paths = cordonedDirectories(this.#node.config());

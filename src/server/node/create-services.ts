@@ -138,7 +138,7 @@ export function createServices(
     servingGate,
     brokerLiveness: role.brokerLiveness,
     handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),
-    handleOwn: (frame, connection) => internal.handleOwn(frame, connection),
+    handleLocal: (frame, connection) => internal.handleLocal(frame, connection),
   };
   const requests = { createTopics, alterPartition: alterPartitionThrough(gateway, context) };
   const features = createFeatures(context, { ...core, ...requests, replicas, image, services: () => services });
@@ -153,7 +153,7 @@ export function createServices(
 
 /** Breaks a cycle: services send requests to this broker, but the request handlers need the services first. */
 class InternalRequests {
-  handleOwn: FrameHandler = () => Promise.resolve(undefined);
+  handleLocal: FrameHandler = () => Promise.resolve(undefined);
   handleEnveloped: FrameHandler = () => Promise.resolve(undefined);
 }
 
@@ -167,7 +167,7 @@ function createRequestHandlers(
   const errors = services.requestErrors;
   const dependencies = { logger, errors, failures: new HandlerFailures({ clock, logger, errors }) };
   const controllerProblem = (): string | undefined => quorum.controllerProblem;
-  internal.handleOwn = frameHandlerOf(createDispatch(handlers, dependencies));
+  internal.handleLocal = frameHandlerOf(createDispatch(handlers, dependencies));
   const forController = handlers.filter(({ traits }) => traits.forController);
   internal.handleEnveloped = frameHandlerOf(
     createDispatch(forController, dependencies, { accessControl, quotas, controllerProblem }),
@@ -231,7 +231,7 @@ function createGateway(
       quorum: nodeQuorum.quorum,
       // With ZooKeeper, the controller is a broker.
       controllers: () => (nodeQuorum.usesHeartbeats() ? nodes.controllers : nodes.brokerAddresses),
-      handle: (frame) => internal.handleOwn(frame, connection),
+      handle: (frame) => internal.handleLocal(frame, connection),
     },
   );
   lifecycle.onStop(() => gateway.close());

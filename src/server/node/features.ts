@@ -55,7 +55,7 @@ export interface Core extends Omit<BrokerServices, keyof FeatureServices> {
   readonly createTopics: CreateTopics;
   readonly alterPartition: AlterPartition;
   /** Handles a request of this process, without access control. */
-  readonly handleOwn: FrameHandler;
+  readonly handleLocal: FrameHandler;
   /** Not available before `createFeatures` has returned. */
   readonly services: () => BrokerServices;
 }
@@ -228,7 +228,7 @@ function createBalancer(
       config,
       image,
       brokers: nodes.brokers,
-      ownLoad: () => localLoad(logs, replicas, config()),
+      localLoad: () => localLoad(logs, replicas, config()),
       sendMoves: (moves) => controllerGateway.request(sluiceMove, { brokerId, brokerEpoch: brokerEpoch(), moves }),
       audit: (resourceName, details) => {
         const event = { action: 'Balance', outcome: 'done', resourceType: 'topic', resourceName } as const;

@@ -38,7 +38,7 @@ export async function applyMinInSync(
     const remembered = path === undefined ? undefined : Number(fileSystem.readFile(path).toString());
     // A new node of a cluster that is in use does not know where the cluster's value came from.
     const previous = remembered ?? (isSoleVoter || image.topics.byId.size === 0 ? DEFAULT_VALUE : undefined);
-    if (staticConfig.hasOwnValue(OPTION) && configured !== Number(stored)) {
+    if (staticConfig.hasExplicitValue(OPTION) && configured !== Number(stored)) {
       if (previous === Number(stored)) {
         await setForCluster(services, configured);
         logger.info(`Updated the cluster-wide ${OPTION} from this node's configuration`, {

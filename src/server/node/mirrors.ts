@@ -89,7 +89,9 @@ export function createMirrors(node: NodeContext, core: MirrorCore): Feature & Fe
     respondToPeer: async (request) => (await load()).peers.respond(request),
     respondAsController: async (frame, revision) => {
       const { respondToFrame } = await loadMirrorCode();
-      return respondToFrame(frame, { revision, isController: true }, () => core.handleOwn(frame, internalConnection()));
+      return respondToFrame(frame, { revision, isController: true }, () =>
+        core.handleLocal(frame, internalConnection()),
+      );
     },
   };
 }

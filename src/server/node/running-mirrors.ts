@@ -22,7 +22,7 @@ import { MirrorFetcherManager } from '../mirror/fetch/mirror-fetcher-manager.ts'
 import type { MirrorContext, PartitionReport } from '../mirror/parts.ts';
 import { openSource } from '../mirror/source/open-source.ts';
 import { TurnBudget } from '../system/scheduling/turn-budget.ts';
-import { ownTransport } from './backups/own-transport.ts';
+import { localTransport } from './backups/local-transport.ts';
 import { mirrorFamilies } from './http/metrics/mirror-metrics.ts';
 import { createFollowing } from './mirror-following.ts';
 import type { NodeContext } from './node-context.ts';
@@ -31,7 +31,7 @@ export { respondToFrame } from '../mirror/control/frames.ts';
 
 export interface MirrorCore extends Pick<BrokerServices, 'controllerGateway' | 'replicas'> {
   readonly image: () => MetadataImage;
-  readonly handleOwn: FrameHandler;
+  readonly handleLocal: FrameHandler;
   readonly services: () => BrokerServices;
 }
 
@@ -59,8 +59,15 @@ export function runMirrors(node: NodeContext, core: MirrorCore) {
   const fetcherManager = new MirrorFetcherManager(context);
   const { endpoints } = image().brokers.get(brokerId)!;
   const own = endpoints.find(({ name }) => name === interBrokerListener(node.config())) ?? endpoints[0]!;
-  const handleOwn = (frame: Buffer) => core.handleOwn(frame, { ...internalConnection(), listenerName: own.name });
-  const peers = new Peers({ ...shared, store, fetcherManager, askController, handleOwn, brokers: node.nodes.brokers });
+  const handleLocal = (frame: Buffer) => core.handleLocal(frame, { ...internalConnection(), listenerName: own.name });
+  const peers = new Peers({
+    ...shared,
+    store,
+    fetcherManager,
+    askController,
+    handleLocal,
+    brokers: node.nodes.brokers,
+  });
   const openLocal = (mirror: MirrorDefinition): Cluster =>
     new Cluster(
       { clientId: MIRROR_CLIENT_ID, bootstrapServers: formatEndpoint(own), pushMetrics: false },
@@ -68,7 +75,7 @@ export function runMirrors(node: NodeContext, core: MirrorCore) {
         clock,
         random,
         connect: (to) =>
-          connect(to, { clock, transport: ownTransport((frame) => peers.send(mirror, to, Buffer.from(frame))) }),
+          connect(to, { clock, transport: localTransport((frame) => peers.send(mirror, to, Buffer.from(frame))) }),
       },
     );
   const control = { ...context, ...shared, store, peers, openLocal, following: createFollowing(node, core) };

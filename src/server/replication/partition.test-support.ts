@@ -86,7 +86,11 @@ export class TestReplica {
         silenceMaxMs: () => SILENCE_MAX_MS,
         busyFollowers: this.busyFollowers,
         proposals: { submit: (proposal) => void this.proposals.push(proposal) },
-        brokers: { ownEpoch: () => 10, epochOf: (id) => 10 * id, isActive: (id) => !this.fencedBrokers.has(id) },
+        brokers: {
+          localBrokerEpoch: () => 10,
+          epochOf: (id) => 10 * id,
+          isActive: (id) => !this.fencedBrokers.has(id),
+        },
         ...environment,
       },
     );

@@ -44,7 +44,7 @@ function leaderOfTwo(config = defaultLogConfig): Partition {
       busyFollowers: new BusyFollowers(),
       silenceMaxMs: () => 1000,
       proposals: { submit: () => undefined },
-      brokers: { ownEpoch: () => 10, epochOf: () => 20, isActive: () => true },
+      brokers: { localBrokerEpoch: () => 10, epochOf: () => 20, isActive: () => true },
     },
   );
 }

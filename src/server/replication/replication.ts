@@ -146,7 +146,7 @@ export class Replication {
       lagTimeMaxMs: () => config().get('replica.lag.time.max.ms'),
       silenceMaxMs: () => config().get('sluice.replica.silence.max.ms') || Number.POSITIVE_INFINITY,
       brokers: {
-        ownEpoch: brokerEpoch,
+        localBrokerEpoch: brokerEpoch,
         epochOf: (id) => image().brokers.get(id)?.epoch,
         isActive: (id) => isActiveBroker(image(), id),
       },

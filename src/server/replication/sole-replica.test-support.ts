@@ -7,7 +7,7 @@ import type { LeaderEnvironment } from './leader/leadership.ts';
 export const SOLE_REPLICA: LeaderEnvironment = {
   clock: systemClock,
   logger: silentLogger,
-  brokers: { ownEpoch: () => -1, epochOf: () => undefined, isActive: () => false },
+  brokers: { localBrokerEpoch: () => -1, epochOf: () => undefined, isActive: () => false },
   proposals: { submit: () => undefined },
   lagTimeMaxMs: () => 30_000,
   busyFollowers: new BusyFollowers(),

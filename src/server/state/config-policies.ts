@@ -1,4 +1,4 @@
-/** What individual configs contribute to their topic's policy. The rows in own-state.ts refer to these functions. */
+/** What individual configs contribute to their topic's policy. The rows in sluice-state.ts refer to these functions. */
 import { ErrorCode } from '../../common/base/error-codes.ts';
 import { READ_ONLY_REASON } from '../config/attachment.ts';
 import { type MirroredTopic, parseStored } from '../config/mirrors.ts';

@@ -5,7 +5,7 @@
 import { partitionName, type TopicPartition } from '../../common/base/units.ts';
 import type { Problem } from '../system/problem.ts';
 import type { TopicPolicy } from './config-policies.ts';
-import { POLICY_CONFIGS } from './own-state.ts';
+import { POLICY_CONFIGS } from './sluice-state.ts';
 
 const CAUSE = 'Apache Kafka drops sluice.* configs from its metadata, and so does a rebuild of the metadata.';
 const MARKED = POLICY_CONFIGS.flatMap(({ name, policy, whenLost, isMarkedAtOnce }) => {

@@ -11,7 +11,7 @@ import { MIRROR_CONFIG, ORIGIN_CONFIG, parseStored, type TopicOrigin } from '../
 import { REMOTE_LOG_METADATA_TOPIC } from '../config/remote-log-topic.ts';
 import { internalTopicSettings, SYSTEM_TOPICS } from '../config/system-topics.ts';
 import { is, RESTORE_ID_CONFIG, type TopicPolicy } from './config-policies.ts';
-import { configRules, POLICY_CONFIGS } from './own-state.ts';
+import { configRules, POLICY_CONFIGS } from './sluice-state.ts';
 
 const UNCLEAN_CONFIG = 'unclean.leader.election.enable';
 const PROTECTION_CONFIG = 'sluice.system.topic.protection.enable';

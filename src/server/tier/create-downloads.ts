@@ -26,7 +26,7 @@ export function createDownloads(context: TierContext): Downloads {
   const quota = new ReplicationThrottle({ limit, windows: () => windows }, context);
   // Kafka caches indexes on disk. Sluice caches them in memory, so Kafka's default of 1 GiB would be too large.
   const indexBytes = () =>
-    config().hasOwnValue(INDEX_BYTES) ? config().get(INDEX_BYTES) : memoryLimits().indexCacheBytes;
+    config().hasExplicitValue(INDEX_BYTES) ? config().get(INDEX_BYTES) : memoryLimits().indexCacheBytes;
   const options = {
     maxConcurrent: () => config().get('remote.log.reader.threads'),
     maxIndexBytes: () => Math.max(MIN_INDEX_BYTES, Math.min(MAX_INDEX_BYTES, indexBytes())),

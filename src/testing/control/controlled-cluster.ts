@@ -55,7 +55,7 @@ export function controlledCluster(running: RunningCluster): ControlledCluster {
 }
 
 async function createTopic(running: RunningCluster, topic: NewTopic): Promise<void> {
-  const admin = running.ownClient.admin();
+  const admin = running.internalClient.admin();
   const create = async () => {
     const [outcome] = await admin.createTopics([topic]);
     await running.settle();

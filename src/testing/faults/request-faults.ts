@@ -76,7 +76,7 @@ export class RequestFaults {
   /** Limits how long the fetch of a client waits for records, unless it sets a minimum size. */
   maxFetchWaitMs: number | undefined;
   readonly #cluster: FaultyCluster;
-  readonly #ownClientId: string;
+  readonly #internalClientId: string;
   readonly #shareFetches = new ShareFetches();
   /** Resolves when the last delayed request of the connection proceeds. Later requests must not overtake it. */
   readonly #delayed = new Map<Connection, Promise<unknown>>();
@@ -87,8 +87,8 @@ export class RequestFaults {
   #cleared = new AbortController();
   readonly #topicName = (id: Uuid) => this.#cluster.image?.topics.byId.get(id)?.name;
 
-  constructor(cluster: FaultyCluster, ownClientId: string) {
-    this.#ownClientId = ownClientId;
+  constructor(cluster: FaultyCluster, internalClientId: string) {
+    this.#internalClientId = internalClientId;
     this.#cluster = cluster;
   }
 
@@ -214,7 +214,7 @@ export class RequestFaults {
 
   /** A node's credentials do not identify it as a node, but its listener does. */
   #isFromClient({ handler, header, connection }: DecodedRequest): boolean {
-    if (header.clientId === this.#ownClientId || connection.peerRole === 'node' || handler.traits.interBroker)
+    if (header.clientId === this.#internalClientId || connection.peerRole === 'node' || handler.traits.interBroker)
       return false;
     return this.#cluster.brokers.length === 1 || ![NODE_LISTENER, 'CONTROLLER'].includes(connection.listenerName);
   }

@@ -26,7 +26,7 @@ export function keepPackage(logger: Logger): void {
 }
 
 /** The Node binary and script that start another process of the same version as this one. */
-export function ownProgram(): { readonly node: string; readonly script: string | undefined } {
+export function currentProgram(): { readonly node: string; readonly script: string | undefined } {
   if (mainFile === undefined) return { node: process.execPath, script: process.argv[1] };
   return { node: runningNode(), script: installedPath(mainFile) };
 }

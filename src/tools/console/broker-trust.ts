@@ -18,7 +18,7 @@ export interface BrokerTrustDependencies {
 
 const REREAD_MS = 10_000;
 /** The listener serves the previous certificate for up to a minute after its file has changed. */
-const MAX_OWN_CHAINS = 2;
+const MAX_LOCAL_CHAINS = 2;
 
 /**
  * Returns a function that provides the TLS options for each connection to `listener`. It picks up keystore and
@@ -36,7 +36,7 @@ export function brokerTrust(listener: string, dependencies: BrokerTrustDependenc
   let chains: readonly string[] = [];
   const read = () => {
     const chain = keyMaterial(settings)?.cert;
-    if (chain !== undefined && chain !== chains[0]) chains = [chain, ...chains].slice(0, MAX_OWN_CHAINS);
+    if (chain !== undefined && chain !== chains[0]) chains = [chain, ...chains].slice(0, MAX_LOCAL_CHAINS);
     return { options: trustOptions(settings, chains.map(splitCertificates)), config: config() };
   };
   let current = read();
@@ -57,10 +57,10 @@ export function brokerTrust(listener: string, dependencies: BrokerTrustDependenc
  * Always trusts the broker's own certificate, under any host name, because the truststore may only contain the clients'
  * CA.
  */
-function trustOptions(settings: TlsSettings, ownChains: readonly (readonly string[])[]): ConnectionOptions {
+function trustOptions(settings: TlsSettings, localChains: readonly (readonly string[])[]): ConnectionOptions {
   const { ca: trusted, ...options } = secureContextOptions(settings);
-  const own = ownChains.flatMap((chain) => chain.slice(0, 1));
-  const ca = trusted === undefined ? [...ownChains.flat(), ...rootCertificates] : [...own, trusted].flat();
+  const own = localChains.flatMap((chain) => chain.slice(0, 1));
+  const ca = trusted === undefined ? [...localChains.flat(), ...rootCertificates] : [...own, trusted].flat();
   const context = { ...options, ca, allowPartialTrustChain: true };
   const fingerprints = own.map((text) => new X509Certificate(text).fingerprint256);
   const checksName = settings.get('ssl.endpoint.identification.algorithm') !== '';

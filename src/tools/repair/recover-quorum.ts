@@ -19,7 +19,7 @@ import { readMetadataLog, type StoredMetadata } from './read-metadata-log.ts';
 import {
   type NewMetadata,
   positionAfter,
-  readOwnMetadata,
+  readLocalMetadata,
   replaceMetadataLog,
   roleOf,
   setMetadataLogAside,
@@ -49,7 +49,7 @@ export function readRecoverySource(
       'Restore the ZooKeeper data instead. If the cluster has migrated to KRaft, remove the option.',
     );
   }
-  const own = readOwnMetadata(node, fileSystem);
+  const own = readLocalMetadata(node, fileSystem);
   if (from === undefined) return { clusterId: node.clusterId, metadata: own };
   const directory = resolve(from);
   const clusterId = readMetaProperties(directory, fileSystem)?.clusterId;

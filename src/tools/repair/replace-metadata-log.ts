@@ -15,7 +15,7 @@ import { advertisedControllerListeners } from '../../server/config/listeners.ts'
 import { EPOCH_GAP, type MetadataImage } from '../../server/metadata/image.ts';
 import { METADATA_TOPIC, metadataLogDirectory, protectMetadata } from '../../server/metadata/quorums/metadata-log.ts';
 import { writeQuorumState } from '../../server/metadata/quorums/quorum-state.ts';
-import { OWN_KRAFT_VERSIONS } from '../../server/metadata/quorums/raft/leadership.ts';
+import { SUPPORTED_KRAFT_VERSIONS } from '../../server/metadata/quorums/raft/leadership.ts';
 import { changeRecord } from '../../server/metadata/quorums/raft/log-batch.ts';
 import type { Voter } from '../../server/metadata/quorums/raft/voters.ts';
 import { encodeSnapshot, snapshotFileName } from '../../server/metadata/quorums/snapshot-file.ts';
@@ -56,7 +56,7 @@ export function positionAfter(logs: readonly StoredMetadata[]): LogPosition {
  * Reads the node's metadata. After a crash between the two renames in `replaceMetadataLog`, it is found under the
  * temporary name.
  */
-export function readOwnMetadata(
+export function readLocalMetadata(
   { metadataDirectory }: StoppedNode,
   fileSystem: FileSystem,
 ): StoredMetadata | undefined {
@@ -82,14 +82,14 @@ export async function replaceMetadataLog(
   const unfinished = join(directory, UNFINISHED);
   if (fileSystem.exists(unfinished)) {
     // It may be the source of `image`, which must survive another crash.
-    if (readOwnMetadata(node, fileSystem)?.path === unfinished) install(directory, dependencies);
+    if (readLocalMetadata(node, fileSystem)?.path === unfinished) install(directory, dependencies);
     else setAside({ directory, name: UNFINISHED, topic: METADATA_TOPIC, partition: 0 }, dependencies);
   }
   makeDurableDirectory(unfinished, fileSystem);
   protectMetadata(directory, fileSystem);
   const state = { leaderId: -1, leaderEpoch: position.epoch, votedId: -1, votedDirectoryId: ZERO_UUID };
   writeQuorumState(unfinished, state, { voters: hasVoterRecords ? undefined : [node.nodeId] }, fileSystem);
-  const changes = hasVoterRecords ? [{ kraftVersion: 1 }, { voters: [ownVoter(node, directoryId)] }] : [];
+  const changes = hasVoterRecords ? [{ kraftVersion: 1 }, { voters: [localVoter(node, directoryId)] }] : [];
   const quorumRecords = new Map(changes.map(changeRecord).map(({ type, value }) => [type, value]));
   const nowMs = clock.wallMs();
   const snapshot = await encodeSnapshot(
@@ -127,10 +127,10 @@ export function roleOf(config: BrokerConfig): 'only' | 'controller' | 'broker' |
 }
 
 /** The leader later rewrites its endpoints if they differ from these. */
-function ownVoter({ nodeId, config }: StoppedNode, directoryId: Uuid): Voter {
+function localVoter({ nodeId, config }: StoppedNode, directoryId: Uuid): Voter {
   const advertised = advertisedControllerListeners(config, hostname());
   const endpoints = (advertised.ok ? advertised.endpoints : []).map(({ listener: name, host, port }) => {
     return { name, host, port };
   });
-  return { id: nodeId, directoryId, endpoints, kraftVersions: OWN_KRAFT_VERSIONS };
+  return { id: nodeId, directoryId, endpoints, kraftVersions: SUPPORTED_KRAFT_VERSIONS };
 }

@@ -29,7 +29,7 @@ import { findLostTopics, type RebuiltTopic, withTopics } from './rebuilt-topics.
 import {
   type NewMetadata,
   positionAfter,
-  readOwnMetadata,
+  readLocalMetadata,
   replaceMetadataLog,
   roleOf,
   setMetadataLogAside,
@@ -131,7 +131,7 @@ function rejectMirrors({ directories }: StoppedNode, fileSystem: FileSystem): vo
 function metadataLogsOf(node: StoppedNode, fileSystem: FileSystem): StoredMetadata[] {
   const role = roleOf(node.config);
   if (role === 'zookeeper') return [];
-  const own = readOwnMetadata(node, fileSystem);
+  const own = readLocalMetadata(node, fileSystem);
   if (role !== 'only') return own?.path === metadataLogDirectory(node.metadataDirectory) ? [own] : [];
   const others = node.directories
     .filter((directory) => directory !== node.metadataDirectory)

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { z } from 'zod';
 import { Cluster } from '../../../src/client/cluster/cluster.ts';
+import { builtInRegistry } from '../../../src/client/schemas/built-in-registry.ts';
 import { findSchemaRegistry } from '../../../src/client/schemas/find-registry.ts';
-import { ownRegistry } from '../../../src/client/schemas/own-registry.ts';
 import { avro, Client, jsonSchema } from '../../../src/index.ts';
 import { startSecuredNodes } from '../../harness/sluice/secured-nodes.ts';
 import { SCHEMA_REGISTRY } from '../../harness/sluice/test-broker.ts';
@@ -41,7 +41,7 @@ test('concurrent producers, a consumer and the command line use the registry of 
   );
 
   await using cluster = new Cluster({ bootstrapServers: addresses[0]!, ...login('admin') });
-  const registry = (await ownRegistry(cluster))!;
+  const registry = (await builtInRegistry(cluster))!;
   await cluster.fetchMetadata([]);
   await nodes.kill(1);
   assert.equal((await registry.versions('orders-value')).length, PRODUCERS, 'another broker answers');

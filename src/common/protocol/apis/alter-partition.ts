@@ -1,5 +1,5 @@
-import { OWN_TAG } from '../own-tag.ts';
 import { api, array, bool, type Decoded, type Encodable, int8, int16, int32, int64, message, uuid } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 const request = message('AlterPartitionRequest', '2-3', '0+', {
   brokerId: int32('0+'),
@@ -21,11 +21,15 @@ const request = message('AlterPartitionRequest', '2-3', '0+', {
        * request is rejected by any controller that does not know this field and would not check that a successor is
        * running.
        */
-      successors: array('2+', { brokerId: int32('2+'), brokerEpoch: int64('2+', { default: -1 }) }, { tag: OWN_TAG }),
+      successors: array(
+        '2+',
+        { brokerId: int32('2+'), brokerEpoch: int64('2+', { default: -1 }) },
+        { tag: SLUICE_TAG },
+      ),
     }),
   }),
   /** Followers cannot reach this broker, so the controller should not move leadership back to it. */
-  isUnreachable: bool('2+', { tag: OWN_TAG, default: false, ignorable: true }),
+  isUnreachable: bool('2+', { tag: SLUICE_TAG, default: false, ignorable: true }),
 });
 
 const response = message('AlterPartitionResponse', '2-3', '0+', {

@@ -1,5 +1,5 @@
-import { OWN_TAG } from '../own-tag.ts';
 import { api, array, bool, type Decoded, type Encodable, int16, int32, int64, message, string } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 const request = message('ApiVersionsRequest', '0-5', '3+', {
   clientSoftwareName: string('3+', { ignorable: true }),
@@ -37,7 +37,7 @@ const response = message('ApiVersionsResponse', '0-5', '3+', {
   ),
   zkMigrationReady: bool('3+', { tag: 3, default: false, ignorable: true }),
   /** Only in responses to other nodes. Empty while the node does not belong to a cluster. */
-  clusterId: string('3+', { nullable: '3+', tag: OWN_TAG, default: null, ignorable: true }),
+  clusterId: string('3+', { nullable: '3+', tag: SLUICE_TAG, default: null, ignorable: true }),
 });
 
 const since = {

@@ -1,4 +1,3 @@
-import { OWN_TAG } from '../own-tag.ts';
 import {
   api,
   array,
@@ -12,6 +11,7 @@ import {
   string,
   uuid,
 } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 const request = message('BrokerHeartbeatRequest', '0-2', '0+', {
   brokerId: int32('0+'),
@@ -22,7 +22,7 @@ const request = message('BrokerHeartbeatRequest', '0-2', '0+', {
   offlineLogDirs: array('1+', uuid('1+'), { tag: 0 }),
   cordonedLogDirs: array('2+', uuid('2+'), { nullable: '2+', tag: 1, default: null }),
   /** The internal topic replication factors that are set in the broker's configuration. */
-  replicationFactors: array('0+', { topic: string('0+'), factor: int16('0+') }, { tag: OWN_TAG }),
+  replicationFactors: array('0+', { topic: string('0+'), factor: int16('0+') }, { tag: SLUICE_TAG }),
 });
 
 const response = message('BrokerHeartbeatResponse', '0-2', '0+', {
@@ -32,7 +32,7 @@ const response = message('BrokerHeartbeatResponse', '0-2', '0+', {
   isFenced: bool('0+', { default: true }),
   shouldShutDown: bool('0+'),
   /** The controller's `broker.session.timeout.ms`, which can differ from the broker's. -1 if the controller does not send it. */
-  sessionTimeoutMs: int32('0+', { tag: OWN_TAG, default: -1 }),
+  sessionTimeoutMs: int32('0+', { tag: SLUICE_TAG, default: -1 }),
 });
 
 export const brokerHeartbeat = api({ key: 63, name: 'BrokerHeartbeat', request, response });

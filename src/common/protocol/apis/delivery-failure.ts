@@ -1,5 +1,5 @@
-import { OWN_TAG } from '../own-tag.ts';
 import { bool, int32, string, struct } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 /** Longer backoffs are rejected. A record that is backing off stays in its partition leader's memory. */
 export const MAX_PAUSE_MS = 24 * 60 * 60 * 1000;
@@ -19,8 +19,8 @@ export const deliveryFailure = struct(
     /** Stored only for queues. */
     stack: string('0+', { nullable: '0+', default: null, tag: 0 }),
   },
-  { nullable: '0+', tag: OWN_TAG, default: null },
+  { nullable: '0+', tag: SLUICE_TAG, default: null },
 );
 
 /** The member never started processing the released records, so the delivery does not count and there is no backoff. */
-export const unattempted = bool('0+', { tag: OWN_TAG + 1, default: false });
+export const unattempted = bool('0+', { tag: SLUICE_TAG + 1, default: false });

@@ -1,5 +1,5 @@
-import { OWN_TAG } from '../own-tag.ts';
 import { api, array, bool, type Decoded, type Encodable, int8, int16, int32, message, string } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 const request = message('DescribeConfigsRequest', '1-4', '4+', {
   resources: array('0+', {
@@ -10,7 +10,7 @@ const request = message('DescribeConfigsRequest', '1-4', '4+', {
   includeSynonyms: bool('1+', { default: false }),
   includeDocumentation: bool('3+', { default: false }),
   /** Distinguishes this client from earlier releases that report the same software name and version. */
-  knowsQueues: bool('4+', { tag: OWN_TAG, default: false, ignorable: true }),
+  knowsQueues: bool('4+', { tag: SLUICE_TAG, default: false, ignorable: true }),
 });
 
 const response = message('DescribeConfigsResponse', '1-4', '4+', {

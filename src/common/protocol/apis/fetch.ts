@@ -1,4 +1,3 @@
-import { OWN_TAG } from '../own-tag.ts';
 import {
   api,
   array,
@@ -16,6 +15,7 @@ import {
   struct,
   uuid,
 } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 const request = message('FetchRequest', '4-18', '12+', {
   clusterId: string('12+', { nullable: '12+', tag: 0, default: null, ignorable: true }),
@@ -55,7 +55,7 @@ const request = message('FetchRequest', '4-18', '12+', {
   }),
   rackId: string('11+', { default: '', ignorable: true }),
   /** Sluice-specific: a one-off monitoring read of one partition, which leaves an unopened log unopened. */
-  isPeek: bool('12+', { tag: OWN_TAG, default: false, ignorable: true }),
+  isPeek: bool('12+', { tag: SLUICE_TAG, default: false, ignorable: true }),
 });
 
 const response = message('FetchResponse', '4-18', '12+', {

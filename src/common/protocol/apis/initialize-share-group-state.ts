@@ -1,4 +1,3 @@
-import { OWN_TAG } from '../own-tag.ts';
 import {
   api,
   array,
@@ -13,6 +12,7 @@ import {
   struct,
   uuid,
 } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 import { STATE_BATCH } from './state-batch.ts';
 
 const request = message('InitializeShareGroupStateRequest', '0', '0+', {
@@ -27,7 +27,7 @@ const request = message('InitializeShareGroupStateRequest', '0', '0+', {
       imported: struct(
         '0+',
         { startOffset: int64('0+'), deliveryCompleteCount: int32('0+'), stateBatches: array('0+', STATE_BATCH) },
-        { tag: OWN_TAG, nullable: '0+', default: null },
+        { tag: SLUICE_TAG, nullable: '0+', default: null },
       ),
     }),
   }),
@@ -40,7 +40,7 @@ const response = message('InitializeShareGroupStateResponse', '0', '0+', {
       partition: int32('0+'),
       errorCode: int16('0+'),
       errorMessage: string('0+', { nullable: '0+', default: null }),
-      isImported: bool('0+', { tag: OWN_TAG, default: false }),
+      isImported: bool('0+', { tag: SLUICE_TAG, default: false }),
     }),
   }),
 });

@@ -1,4 +1,3 @@
-import { OWN_TAG } from '../own-tag.ts';
 import {
   api,
   array,
@@ -13,6 +12,7 @@ import {
   string,
   uuid,
 } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 const request = message('OffsetFetchRequest', '1-10', '6+', {
   groupId: string('0-7'),
@@ -38,7 +38,7 @@ const request = message('OffsetFetchRequest', '1-10', '6+', {
       { nullable: '8+' },
     ),
     /** Sluice-specific: requests `unchangedSince`. */
-    includeTimes: bool('8+', { tag: OWN_TAG, default: false, ignorable: true }),
+    includeTimes: bool('8+', { tag: SLUICE_TAG, default: false, ignorable: true }),
   }),
   requireStable: bool('7+', { default: false }),
 });
@@ -68,7 +68,7 @@ const response = message('OffsetFetchResponse', '1-10', '6+', {
         metadata: string('8+', { nullable: '8+' }),
         errorCode: int16('8+'),
         /** When the group's committed offset last changed. */
-        unchangedSince: int64('8+', { tag: OWN_TAG, default: -1, ignorable: true }),
+        unchangedSince: int64('8+', { tag: SLUICE_TAG, default: -1, ignorable: true }),
       }),
     }),
     errorCode: int16('8+', { default: 0 }),

@@ -1,5 +1,5 @@
 /** Schemas of the records in the cluster metadata log (Kafka 4.4). */
-import { OWN_TAG } from '../own-tag.ts';
+
 import {
   array,
   bool,
@@ -15,6 +15,7 @@ import {
   uint16,
   uuid,
 } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 export const registerBrokerRecord = storedRecord(0, 'RegisterBrokerRecord', '0-4', '0+', {
   brokerId: int32('0+'),
@@ -49,7 +50,7 @@ export type UnregisterBrokerRecord = Decoded<typeof unregisterBrokerRecord>;
 export const topicRecord = storedRecord(2, 'TopicRecord', '0', '0+', {
   name: string('0+'),
   topicId: uuid('0+'),
-  coordinatorEpochs: string('0+', { tag: OWN_TAG, default: '' }),
+  coordinatorEpochs: string('0+', { tag: SLUICE_TAG, default: '' }),
 });
 export type TopicRecord = Decoded<typeof topicRecord>;
 

@@ -1,6 +1,7 @@
 /** Schemas of the records in `__transaction_state` (Kafka 4.4). */
-import { OWN_TAG } from '../own-tag.ts';
+
 import { array, type Decoded, int8, int16, int32, int64, storedRecord, string, uuid } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 export const transactionLogKey = storedRecord(0, 'TransactionLogKey', '0', 'none', {
   transactionalId: string('0'),
@@ -30,7 +31,7 @@ export const transactionLogValue = storedRecord(0, 'TransactionLogValue', '0-1',
   positions: array(
     '1+',
     { topicId: uuid('1+'), partition: int32('1+'), firstOffset: int64('1+'), leaderEpoch: int32('1+') },
-    { tag: OWN_TAG, nullable: '1+', default: null },
+    { tag: SLUICE_TAG, nullable: '1+', default: null },
   ),
 });
 export type TransactionLogValue = Decoded<typeof transactionLogValue>;

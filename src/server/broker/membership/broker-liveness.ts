@@ -59,7 +59,7 @@ const MIN_SILENCE_BEFORE_PROBE_MS = 2000;
  * - If most brokers are silent, this controller is isolated and fences no broker.
  */
 export class BrokerLiveness {
-  readonly #ownId: BrokerId;
+  readonly #localId: BrokerId;
   readonly #dependencies: BrokerLivenessDependencies;
   /** The latest connection of each broker. */
   readonly #connections = new Map<BrokerId, Connection>();
@@ -77,7 +77,7 @@ export class BrokerLiveness {
   #lastCheckMs = 0;
 
   constructor(options: BrokerLivenessOptions, dependencies: BrokerLivenessDependencies) {
-    this.#ownId = options.brokerId;
+    this.#localId = options.brokerId;
     this.#sessionTimeoutMs = options.sessionTimeoutMs;
     this.#options = options;
     this.#dependencies = dependencies;
@@ -102,7 +102,7 @@ export class BrokerLiveness {
   recordHeartbeat({ brokerId, brokerEpoch }: BrokerReference, connection: Connection): void {
     const isKnown = this.#heartbeats.get(brokerId)?.connection === connection;
     this.#heartbeats.set(brokerId, { brokerEpoch, connection });
-    if (isKnown || brokerId === this.#ownId) return;
+    if (isKnown || brokerId === this.#localId) return;
     connection.onPeerEnd(() => {
       if (this.#heartbeats.get(brokerId)?.connection !== connection) return;
       this.#heartbeats.delete(brokerId);
@@ -169,7 +169,7 @@ export class BrokerLiveness {
   /** Does not include this broker. */
   #unfencedBrokers(): BrokerImage[] {
     const brokers = [...this.#dependencies.quorum.image().brokers.values()];
-    return brokers.filter(({ id, fenced }) => !fenced && id !== this.#ownId);
+    return brokers.filter(({ id, fenced }) => !fenced && id !== this.#localId);
   }
 
   /** Fences a silent broker if it does not respond to a probe. */

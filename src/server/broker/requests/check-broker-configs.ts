@@ -46,7 +46,7 @@ export function checkBrokerConfigs(
     checkedNames.add(resourceName);
     const changes = changesOf(services, resource, replacesAll);
     if (resourceName === '' || resourceName === String(services.brokerId))
-      return ownProblem(services, resourceName, changes);
+      return localProblem(services, resourceName, changes);
     return otherProblem(services, resourceName, changes);
   });
   return Promise.all(problems).then((messages) => {
@@ -82,7 +82,7 @@ function changesOf(
   return [...changes, ...removed.map((name) => ({ name, value: null, operation: ALTER_OPERATION.DELETE }))];
 }
 
-async function ownProblem(
+async function localProblem(
   services: BrokerServices,
   resourceName: string,
   changes: readonly IncrementalChange[],

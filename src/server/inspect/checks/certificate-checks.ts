@@ -35,7 +35,7 @@ export async function checkCertificates(
     checkValidity(`the certificate of ${address}`, certificate, { nowMs, remedy }, findings);
   });
   await Promise.all(read);
-  for (const certificate of ownCertificates(tls)) {
+  for (const certificate of localCertificates(tls)) {
     const name = `the certificate of this client (${certificate.subject.replaceAll('\n', ', ')})`;
     checkValidity(name, certificate, { nowMs, remedy: 'Renew the client certificate.' }, findings);
   }
@@ -63,7 +63,7 @@ export function checkValidity(
   } else findings.ok('certificate', `${name} is valid until ${until}`);
 }
 
-function ownCertificates({ cert, pfx, passphrase: password }: TlsOptions): X509Certificate[] {
+function localCertificates({ cert, pfx, passphrase: password }: TlsOptions): X509Certificate[] {
   if (Buffer.isBuffer(pfx)) {
     return readTrustStore({ path: 'the key store', content: pfx, password }).map((pem) => new X509Certificate(pem));
   }

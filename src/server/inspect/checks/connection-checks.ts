@@ -208,11 +208,11 @@ function checkAdvertisedListener(
 
 /** The broker advertises a loopback or wildcard address, but none of the bootstrap servers is local. */
 function isOnlyLocal(host: string, bootstrapServers: readonly Endpoint[]): boolean {
-  return isOwnMachine(host) && !bootstrapServers.some((each) => isOwnMachine(each.host));
+  return isLocalMachine(host) && !bootstrapServers.some((each) => isLocalMachine(each.host));
 }
 
 /** A client that connects to a wildcard address reaches its own machine. */
-function isOwnMachine(host: string): boolean {
+function isLocalMachine(host: string): boolean {
   return isLoopback(host) || isWildcard(host);
 }
 
@@ -269,7 +269,7 @@ function remedyFor(error: unknown, { host, port }: Endpoint): string {
     case 'EAI_AGAIN':
       return `Check the spelling of ${host} and the DNS configuration of this machine.`;
     case 'ECONNREFUSED':
-      return isOwnMachine(host)
+      return isLocalMachine(host)
         ? `Start a broker (sluice start --port ${port}), or specify another address with --brokers.`
         : `Check that a broker is running on ${host} and is not listening only on localhost.`;
     case undefined:

@@ -16,7 +16,7 @@ import { attemptEach, type Problems } from '../follow/problems.ts';
 import { isSameTopic, readSourceTopics } from '../follow/source-topics.ts';
 import type { LocalTopic } from '../parts.ts';
 import type { Job } from './job.ts';
-import { hasOnlyOwnWrites } from './promotion.ts';
+import { hasOnlyInternalWrites } from './promotion.ts';
 
 export class LateWrites {
   readonly #job: Job;
@@ -65,7 +65,7 @@ export class LateWrites {
       const from = this.#quietTo.get(subject) ?? copiedTo;
       if (end.offset <= from) continue;
       if (await isMirroredBack(this.#job, topic)) return [];
-      if (!(await hasOnlyOwnWrites(this.#job, end, from, end.offset))) {
+      if (!(await hasOnlyInternalWrites(this.#job, end, from, end.offset))) {
         const message = `the source has records from offset ${copiedTo} onward that were not mirrored before the cutover`;
         const remedy = `Point the producers at this cluster, and copy any records that you need. ${endOfCheck(this.#job, topic.name)}`;
         return [{ subject, message, remedy }];

@@ -29,7 +29,7 @@ interface PeerDependencies {
   readonly fetcherManager: Pick<MirrorFetcherManager, 'reports' | 'setRateShares'>;
   readonly brokers: Pick<Nodes<BrokerId>, 'request'>;
   readonly askController: AskController;
-  readonly handleOwn: (frame: Buffer) => Promise<Buffer | undefined>;
+  readonly handleLocal: (frame: Buffer) => Promise<Buffer | undefined>;
 }
 
 const MAX_REVISION_WAIT_MS = 2000;
@@ -56,13 +56,13 @@ export class Peers {
     frame,
     rateShares,
   }: SluiceMirrorPeerRequest): Promise<SluiceMirrorPeerResponse> {
-    const { store, fetcherManager, handleOwn, clock } = this.#dependencies;
+    const { store, fetcherManager, handleLocal, clock } = this.#dependencies;
     await store.waitFor(() => (store.definition(mirror)?.revision ?? 0) >= revision, MAX_REVISION_WAIT_MS);
     const known = store.definition(mirror);
     if (revision !== 0 && (known?.id !== mirrorId || known.revision !== revision)) {
       return failure(ErrorCode.INVALID_UPDATE_VERSION, 'the broker has a different revision of the mirror');
     }
-    if (frame !== null) return respondToFrame(frame, { revision, isController: false }, handleOwn);
+    if (frame !== null) return respondToFrame(frame, { revision, isController: false }, handleLocal);
     if (rateShares > 0) fetcherManager.setRateShares(mirror, rateShares);
     const lines = await TurnBudget.of(clock).map(REPORTING, fetcherManager.reports(mirror), (each) =>
       JSON.stringify(each),

@@ -229,7 +229,7 @@ function sourceEnds(
 async function rejectGrowth(job: Job, from: Offset, end: FoundOffset): Promise<void> {
   if (end.offset === from) return;
   if (end.offset < from) throw new Rejection(`the source has lost records from ${nameOf(end)}`);
-  if (await hasOnlyOwnWrites(job, end, from, end.offset).catch(rejectUnread)) return;
+  if (await hasOnlyInternalWrites(job, end, from, end.offset).catch(rejectUnread)) return;
   throw new Rejection(`${nameOf(end)} is still receiving records on the source. Stop its producers first`);
 }
 
@@ -237,7 +237,7 @@ async function rejectGrowth(job: Job, from: Offset, end: FoundOffset): Promise<v
  * Whether the range holds only batches that a Sluice broker writes by itself, with no producer. This cluster
  * regenerates such batches.
  */
-export async function hasOnlyOwnWrites(
+export async function hasOnlyInternalWrites(
   job: Job,
   partition: TopicPartition,
   from: Offset,

@@ -9,7 +9,7 @@ import { parseValue } from '../../config/option.ts';
 import { findTopicOption } from '../../config/topic-options.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
 import { is } from '../../state/config-policies.ts';
-import { configRules } from '../../state/own-state.ts';
+import { configRules } from '../../state/sluice-state.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { failuresOf, hasCode, isDenied, MAX_PER_REQUEST, type Problems, problemOf } from './problems.ts';

@@ -21,7 +21,7 @@ const IDLE_MS = 30_000;
 
 export function createAutomaticBackups(
   node: NodeContext,
-  { image, handleOwn }: { readonly image: () => MetadataImage; readonly handleOwn: FrameHandler },
+  { image, handleLocal }: { readonly image: () => MetadataImage; readonly handleLocal: FrameHandler },
   tier: Tier | undefined,
 ): Feature[] {
   // A thread cannot reach a simulated store.
@@ -44,7 +44,7 @@ export function createAutomaticBackups(
       const connection = { ...internalConnection(), listenerName: endpointOf(node, image()).name };
       const respond = (question: BackupQuestion) =>
         'frame' in question
-          ? handleOwn(Buffer.from(question.frame), connection)
+          ? handleLocal(Buffer.from(question.frame), connection)
           : onSaved(question.cutAt, question.missing);
       try {
         const { backupId } = await import('../../backup/manifest.ts');

@@ -14,7 +14,7 @@ import { tierLocation } from '../../config/tiered-storage.ts';
 import { openObjectStore } from '../../object-store/open-object-store.ts';
 import { disk } from '../../system/files/disk.ts';
 import { serveJobs } from '../../system/workers/serve-jobs.ts';
-import { ownTransport } from './own-transport.ts';
+import { localTransport } from './local-transport.ts';
 
 export interface BackupOrder extends AutomaticOptions, Pick<BrokerConfig, 'given' | 'dynamic'> {
   readonly jaasFile: (Omit<JaasFile, 'text'> & { readonly content: string }) | undefined;
@@ -34,7 +34,7 @@ serveJobs(async (order: BackupOrder, { signal, ask }) => {
   const { given, dynamic, jaasFile } = order;
   const jaas = jaasFile && { ...jaasFile, text: () => jaasFile.content };
   const config = createBrokerConfig(given, { variables: [], options: new Map() }, jaas, dynamic);
-  const transport = ownTransport((frame) => ask({ frame }));
+  const transport = localTransport((frame) => ask({ frame }));
   const connect: ClientDependencies['connect'] = order.isOnlyBroker
     ? async (options) => {
         if (formatEndpoint(options) !== order.address)

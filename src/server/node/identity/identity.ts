@@ -84,7 +84,7 @@ export function decideIdentity(
   const used = directories.find(({ isUsed }) => isUsed);
   const isFormatted = home.isFormatted && home.properties !== undefined && used === undefined;
   if (node.otherController !== undefined && !(isFormatted && node.hasControllerListener)) {
-    return reject(startupErrors.notOwnAddress(node.otherController));
+    return reject(startupErrors.notLocalAddress(node.otherController));
   }
   if (isFormatted) return { kind: 'found', clusterId };
   const mayBeNew =
@@ -136,7 +136,7 @@ function continueWith({ loggedVoters, formerVoters }: StoredLog, node: NodeSetti
   // The last voter of a dynamic quorum may still name the controller that it has replaced.
   const isDynamic = loggedVoters !== undefined && node.hasControllerListener;
   if (node.otherController !== undefined && wasAlone && !isDynamic)
-    return reject(startupErrors.notOwnAddress(node.otherController));
+    return reject(startupErrors.notLocalAddress(node.otherController));
   if (known === undefined) return member;
   if (!wasAlone && (!node.hasControllerListener || (isAlone(node) && known.length === 0))) {
     return reject(startupErrors.votersNotNamed(known));

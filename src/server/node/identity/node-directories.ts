@@ -84,7 +84,7 @@ export class NodeDirectories {
     this.#dependencies = dependencies;
   }
 
-  get #hasOwnMetadataDirectory(): boolean {
+  get #hasDedicatedMetadataDirectory(): boolean {
     return !logDirectories(this.#config).includes(this.metadataPath);
   }
 
@@ -92,7 +92,7 @@ export class NodeDirectories {
   lock({ withMetadata }: { readonly withMetadata: boolean }): DirectoryState[] {
     const { logs, fileSystem } = this.#dependencies;
     logs.lock();
-    if (withMetadata && this.#hasOwnMetadataDirectory) {
+    if (withMetadata && this.#hasDedicatedMetadataDirectory) {
       this.#lock = this.inMetadataDirectory(() => {
         makeDurableDirectory(this.metadataPath, fileSystem);
         return fileSystem.lock(this.metadataPath);

@@ -5,7 +5,7 @@ import { type Address, formatEndpoint } from '../../../common/base/endpoint.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
-import { isOwnHost } from '../../broker/own-address.ts';
+import { isLocalHost } from '../../broker/local-address.ts';
 import { endpointsOf } from '../../broker/served-endpoints.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { type ConfiguredVoter, controllerChoice } from '../../config/controller-quorum.ts';
@@ -49,7 +49,7 @@ export async function quorumSettings(config: BrokerConfig): Promise<QuorumSettin
   }
   const { named } = choice;
   const settings = settingsOf(config, { voters: [], servers: named === undefined ? [] : [named], isController: true });
-  if (named !== undefined && !(await isOwnAddress(config, named))) {
+  if (named !== undefined && !(await isLocalAddress(config, named))) {
     return { ...settings, node: { ...settings.node, otherController: formatEndpoint(named) } };
   }
   return { ...settings, voters: [settings.self], node: { ...settings.node, voters: [settings.self.id] } };
@@ -86,7 +86,7 @@ function settingsOf(config: BrokerConfig, { voters: named, servers, isController
   // `controller.quorum.voters` has the address at which the others reach this controller. While the cluster moves to another
   // listener, some of them use that one.
   const own = voters.find(({ id }) => id === nodeId)?.endpoints;
-  const ownEndpoints = own === undefined ? endpoints : [...own, ...endpoints.filter(({ name }) => name !== listener)];
+  const localEndpoints = own === undefined ? endpoints : [...own, ...endpoints.filter(({ name }) => name !== listener)];
   return {
     node: {
       nodeId,
@@ -98,7 +98,7 @@ function settingsOf(config: BrokerConfig, { voters: named, servers, isController
     voters,
     bootstrapServers: servers,
     listener,
-    self: voterAt(nodeId, isController || own !== undefined ? ownEndpoints : []),
+    self: voterAt(nodeId, isController || own !== undefined ? localEndpoints : []),
     onlyController: undefined,
   };
 }
@@ -107,9 +107,9 @@ function voterAt(id: BrokerId, endpoints: readonly Endpoint[]): Voter {
   return { id, directoryId: ZERO_UUID, endpoints, kraftVersions: { min: 0, max: 0 } };
 }
 
-async function isOwnAddress(config: BrokerConfig, { host, port }: Address): Promise<boolean> {
+async function isLocalAddress(config: BrokerConfig, { host, port }: Address): Promise<boolean> {
   // With NAT or a port mapping, other nodes use the advertised address.
   const listeners = [...config.get('listeners'), ...(config.get('advertised.listeners') ?? [])];
   if (listeners.some((listener) => listener.endsWith(`//${formatEndpoint({ host, port })}`))) return true;
-  return listeners.some((listener) => listener.endsWith(`:${port}`)) && isOwnHost(host);
+  return listeners.some((listener) => listener.endsWith(`:${port}`)) && isLocalHost(host);
 }

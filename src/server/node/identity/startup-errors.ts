@@ -65,7 +65,7 @@ export function differentClusters(ids: readonly string[]): SluiceError {
   });
 }
 
-export function notOwnAddress(address: string): SluiceError {
+export function notLocalAddress(address: string): SluiceError {
   const option = `controller.quorum.bootstrap.servers=${address}`;
   return new SluiceError(
     'INVALID_CONFIG',

@@ -8,7 +8,7 @@ import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { BrokerId, LeaderEpoch } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { NodeAnswer } from '../../metadata/quorums/raft/ask-node.ts';
-import { OWN_KRAFT_VERSIONS } from '../../metadata/quorums/raft/leadership.ts';
+import { SUPPORTED_KRAFT_VERSIONS } from '../../metadata/quorums/raft/leadership.ts';
 import type { RaftQuorum } from '../../metadata/quorums/raft/raft-quorum.ts';
 import { differentClusters } from '../identity/startup-errors.ts';
 
@@ -33,7 +33,7 @@ export async function startGrowing(quorum: RaftQuorum, growth: Growth, logger: L
   if (growth.loggedEpoch !== undefined)
     return checkOthers({ ...growth, loggedEpoch: quorum.controllerEpoch() }, answers);
   checkOthers(growth, answers);
-  const upgraded = await quorum.peers()?.upgrade(OWN_KRAFT_VERSIONS.max, { validateOnly: false });
+  const upgraded = await quorum.peers()?.upgrade(SUPPORTED_KRAFT_VERSIONS.max, { validateOnly: false });
   if (upgraded === undefined) return;
   if (upgraded.errorCode === ErrorCode.NONE) logger.info('Other controllers can join this one', {});
   else logger.warn('Other controllers cannot join this one', { reason: upgraded.errorMessage });

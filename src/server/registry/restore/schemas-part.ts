@@ -6,8 +6,8 @@
 
 import { listOffsets } from '../../../client/cluster/list-offsets.ts';
 import { PartitionReader } from '../../../client/consumer/reader.ts';
+import { builtInRegistry } from '../../../client/schemas/built-in-registry.ts';
 import { findSchemaRegistry } from '../../../client/schemas/find-registry.ts';
-import { ownRegistry } from '../../../client/schemas/own-registry.ts';
 import { applyImport, planImport } from '../../../client/schemas/registry-import.ts';
 import { silentLogger } from '../../../common/base/logging/logger.ts';
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
@@ -110,7 +110,7 @@ async function planMerge(
   const names = someOf([
     ...new Set(changes.versions.filter((each) => !reserving.includes(each)).map(({ subject }) => subject)),
   ]);
-  const registry = await ownRegistry(job.cluster, { signal: job.cluster.closing });
+  const registry = await builtInRegistry(job.cluster, { signal: job.cluster.closing });
   if (registry === undefined) {
     if (names === '') return {};
     job.missing(

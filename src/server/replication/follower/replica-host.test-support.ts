@@ -40,7 +40,7 @@ export class ReplicaHost {
     const log = this.log(this.#partitionCount++, disk);
     for (const leaderEpoch of epochs) log.appender.appendAsFollower(batch(log.endOffset, { leaderEpoch }));
     const initial = { leader: 2, leaderEpoch: EPOCH, partitionEpoch: 0, replicas: [1, 2, 3], inSyncReplicas: [1, 2] };
-    const brokers = { ownEpoch: () => 10, epochOf: () => this.peerEpoch, isActive: () => true };
+    const brokers = { localBrokerEpoch: () => 10, epochOf: () => this.peerEpoch, isActive: () => true };
     return new Partition(
       { topicId: TOPIC_ID, log, brokerId: 1, state: { ...initial, ...state }, minInSyncReplicas },
       { ...SOLE_REPLICA, clock: this.clock, busyFollowers: this.busyFollowers, brokers },

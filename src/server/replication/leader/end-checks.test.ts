@@ -43,7 +43,7 @@ function beginCheck(policy = {}) {
     clock,
     logger,
     openChannel,
-    brokers: { ownEpoch: () => 10, isActive: (id: number) => !world.inactive.has(id) },
+    brokers: { localBrokerEpoch: () => 10, isActive: (id: number) => !world.inactive.has(id) },
     proposals: { submit: (proposal: IsrProposal) => world.proposals.push(proposal) },
     onLead: (partitions: unknown) => world.announced.push(partitions),
   } as never);

@@ -146,7 +146,7 @@ export class EndChecks implements EndChecker {
   async #handOver(check: Check, longest: LongerReplica): Promise<void> {
     const { brokers, logger } = this.#dependencies;
     const { partition } = check;
-    const self = { brokerId: this.#brokerId, brokerEpoch: brokers.ownEpoch() };
+    const self = { brokerId: this.#brokerId, brokerEpoch: brokers.localBrokerEpoch() };
     // A leader may leave the in-sync replicas only after it has reported its recovery from an unclean election.
     const recovered = await this.#propose(check, self, partition.state.partitionEpoch);
     if (recovered.errorCode === ErrorCode.NONE) {

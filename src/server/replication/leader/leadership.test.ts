@@ -42,7 +42,7 @@ function lead(
       silenceMaxMs: () => silenceMaxMs,
       proposals: { submit: (proposal) => void proposals.push(proposal) },
       brokers: {
-        ownEpoch: () => 10,
+        localBrokerEpoch: () => 10,
         epochOf: (id) => brokers.get(id)?.epoch,
         isActive: (id) => brokers.get(id)?.active === true,
       },

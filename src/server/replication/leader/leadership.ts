@@ -17,7 +17,7 @@ import { type IsrOutcome, type IsrProposals, isCertainlyNotApplied } from './isr
 /** What a leader needs to know about brokers. */
 export interface ReplicaBrokers {
   /** The epoch of this broker's registration. */
-  ownEpoch(): number;
+  localBrokerEpoch(): number;
   /** The epoch of a broker's registration; undefined if it is not registered. */
   epochOf(brokerId: BrokerId): number | undefined;
   /** Whether the broker is registered, not fenced and not shutting down. */
@@ -375,7 +375,7 @@ export class Leadership {
 
   /** Unknown for a member that has not fetched yet. The controller itself notices if that broker has restarted. */
   #brokerEpochOf(brokerId: BrokerId): number {
-    if (brokerId === this.#partition.brokerId) return this.#environment.brokers.ownEpoch();
+    if (brokerId === this.#partition.brokerId) return this.#environment.brokers.localBrokerEpoch();
     return this.follower(brokerId)?.brokerEpoch ?? UNKNOWN_EPOCH;
   }
 

@@ -39,7 +39,11 @@ function startLeader() {
   const reachability = new Reachability({
     clock,
     config: () => CONFIG,
-    brokers: { ownEpoch: () => 10, epochOf: (id) => world.active.get(id), isActive: (id) => world.active.has(id) },
+    brokers: {
+      localBrokerEpoch: () => 10,
+      epochOf: (id) => world.active.get(id),
+      isActive: (id) => world.active.has(id),
+    },
     partitions: () => partitions as never,
     controllerContact: () => world.controller,
     reportUnreachable: () => world.reports++,

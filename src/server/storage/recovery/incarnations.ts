@@ -19,7 +19,7 @@ const VERSION = 0;
 const MAX_INCARNATIONS = 32;
 
 /** Incarnation ids of Sluice begin with this. Kafka does not add its own ids to the file. */
-const OWN_PREFIX = 'Sluice';
+const SLUICE_PREFIX = 'Sluice';
 
 interface Incarnations {
   /** The newest first. */
@@ -29,7 +29,7 @@ interface Incarnations {
 }
 
 export function newIncarnationId(random: Random): Uuid {
-  return OWN_PREFIX + newUuid(random).slice(OWN_PREFIX.length);
+  return SLUICE_PREFIX + newUuid(random).slice(SLUICE_PREFIX.length);
 }
 
 /** The epoch of the newest registration that one of the directories knows of, or -1. */
@@ -136,7 +136,7 @@ function isOlderCopy(directory: LogDirectory, last: LastRegistration, known: Inc
   const { id, previousBrokerEpoch: cleanEpoch } = directory;
   if (id === undefined || known === undefined || !last.logDirs.includes(id)) return false;
   if (known.ids.includes(last.incarnationId) || last.epoch <= known.knownEpoch) return false;
-  if (last.incarnationId.startsWith(OWN_PREFIX)) return true;
+  if (last.incarnationId.startsWith(SLUICE_PREFIX)) return true;
   // Kafka may have run since. It removes the clean shutdown marker at startup, and writes its own epoch at shutdown.
   return cleanEpoch !== NO_BROKER_EPOCH && cleanEpoch < last.epoch;
 }

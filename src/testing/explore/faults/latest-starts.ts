@@ -63,7 +63,7 @@ export class LatestStarts {
       if (fetched === undefined || committed !== undefined) continue;
       const offsets = [{ topic, partition, offset: BigInt(fetched) }];
       // A consumer of the test may have joined again.
-      await this.#cluster.ownClient
+      await this.#cluster.internalClient
         .admin()
         .commitGroupOffsets(group, offsets)
         .catch((error: unknown) => {

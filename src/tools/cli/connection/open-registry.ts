@@ -1,6 +1,6 @@
 /** Selects a command's schema registry. Only the cluster's built-in registry receives the cluster credentials. */
 import type { Cluster } from '../../../client/cluster/cluster.ts';
-import { noRegistry, ownRegistry } from '../../../client/schemas/own-registry.ts';
+import { builtInRegistry, noRegistry } from '../../../client/schemas/built-in-registry.ts';
 import { RegistryClient } from '../../../client/schemas/registry-client.ts';
 import type { RegistryAuth, RegistryOptions } from '../../../client/schemas/registry-options.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
@@ -34,7 +34,9 @@ export async function findRegistry(cluster: Cluster, options: RegistryFlags): Pr
   const signal = cluster.closing;
   const named = namedUrl(options);
   const own =
-    named === undefined ? await ownRegistry(cluster, { signal, operationTimeoutMs: timeoutOf(options) }) : undefined;
+    named === undefined
+      ? await builtInRegistry(cluster, { signal, operationTimeoutMs: timeoutOf(options) })
+      : undefined;
   const url = named ?? process.env['SLUICE_REGISTRY'];
   return own ?? (url ? otherRegistry(url, 'SLUICE_REGISTRY', options, signal) : undefined);
 }

@@ -72,8 +72,10 @@ export async function zookeeperServerStart(args: readonly string[]): Promise<voi
   const { KAFKA_ZOOKEEPER_CONNECT, KAFKA_LISTENERS } = process.env;
   // Testcontainers for Python sets KAFKA_ZOOKEEPER_CONNECT only after this command, so KAFKA_LISTENERS is the sign that
   // a broker will follow.
-  const isForOwnBroker = KAFKA_ZOOKEEPER_CONNECT ? localZooKeeperPort(process.env) === port : Boolean(KAFKA_LISTENERS);
-  if (!isForOwnBroker)
+  const isForLocalBroker = KAFKA_ZOOKEEPER_CONNECT
+    ? localZooKeeperPort(process.env) === port
+    : Boolean(KAFKA_LISTENERS);
+  if (!isForLocalBroker)
     throw usageError(
       'the image has no ZooKeeper; this command works only alongside a broker whose KAFKA_ZOOKEEPER_CONNECT is localhost with its clientPort',
     );

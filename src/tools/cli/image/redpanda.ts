@@ -8,7 +8,7 @@ import { splitList } from '../../../common/base/text/split-list.ts';
 import { disk } from '../../../server/system/files/disk.ts';
 import { isVolumeRoot } from '../../../server/system/files/volume-root.ts';
 import { startBrokers } from '../commands/start/start-brokers.ts';
-import { reachable } from '../commands/wait/check-own-node.ts';
+import { reachable } from '../commands/wait/check-local-node.ts';
 import { invalidArgument, portNumber } from '../input/arguments.ts';
 import { printLine, printMessage } from '../output/output.ts';
 import { choice, Flags, usageError } from './flags.ts';

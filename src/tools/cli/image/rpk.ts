@@ -9,7 +9,7 @@ import { ExitCode } from '../exit-codes.ts';
 import { printLine, printRows } from '../output/output.ts';
 import { choice, Flags, usageError } from './flags.ts';
 import { redpanda } from './redpanda.ts';
-import { connectWhenReady, ownBroker } from './tool-connection.ts';
+import { connectWhenReady, localBroker } from './tool-connection.ts';
 
 const CONNECTION_FLAGS = 'brokers= api-urls= X=';
 const COMMANDS = {
@@ -48,7 +48,7 @@ function brokersOf(flags: Flags): string {
   if (brokers !== undefined) return brokers;
   // There is no admin API, so use the broker on that host at the default port.
   const hosts = (flags.get('api-urls') ?? settings.get('admin.hosts') ?? RPK_ADMIN_HOSTS)?.replace(/:\d+(?=,|$)/g, '');
-  return hosts === undefined || /^(http:\/\/)?(localhost|127\.0\.0\.1)$/.test(hosts) ? ownBroker() : hosts;
+  return hosts === undefined || /^(http:\/\/)?(localhost|127\.0\.0\.1)$/.test(hosts) ? localBroker() : hosts;
 }
 
 async function clusterHealth(cluster: Cluster, flags: Flags): Promise<void> {

@@ -3,7 +3,7 @@ import { formatEndpoint } from '../../../common/base/endpoint.ts';
 import { endpointsOf } from '../../../server/broker/served-endpoints.ts';
 import { brokerListeners, interBrokerListener } from '../../../server/config/listeners.ts';
 import { loadConfiguration } from '../commands/start/configuration.ts';
-import { reachable } from '../commands/wait/check-own-node.ts';
+import { reachable } from '../commands/wait/check-local-node.ts';
 import { untilReady } from '../commands/wait/wait-until-ready.ts';
 import type { ConnectionOptions } from '../connection/connection-options.ts';
 import { openCluster } from '../connection/open-cluster.ts';
@@ -18,7 +18,7 @@ export function connectionOf(flags: Flags): ConnectionOptions {
     throw usageError(
       '--zookeeper works only in a broker with this KAFKA_ZOOKEEPER_CONNECT; use only --bootstrap-server',
     );
-  return { brokers: ownBroker(), commandConfig };
+  return { brokers: localBroker(), commandConfig };
 }
 
 /** Kafka's tools wait up to a minute for a broker, and compose files rely on that to wait for startup. */
@@ -28,7 +28,7 @@ export async function connectWhenReady(options: ConnectionOptions): Promise<Clus
 }
 
 /** Uses the inter-broker listener, whose advertised address works inside the container. */
-export function ownBroker(): string {
+export function localBroker(): string {
   const config = loadConfiguration({ container: true, set: [] });
   const endpoints = endpointsOf(brokerListeners(config));
   const name = interBrokerListener(config).toUpperCase();

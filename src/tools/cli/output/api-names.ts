@@ -116,7 +116,7 @@ export const API_NAMES: readonly string[] = [
   'UnregisterController',
 ];
 
-const OWN_APIS = [
+const SLUICE_APIS = [
   sluiceQuery,
   sluiceMove,
   sluiceRecordSchemaIds,
@@ -140,5 +140,5 @@ const OWN_APIS = [
 ];
 
 export function apiName(key: number): string {
-  return API_NAMES[key] ?? OWN_APIS.find((api) => api.key === key)?.name ?? `Unknown(${key})`;
+  return API_NAMES[key] ?? SLUICE_APIS.find((api) => api.key === key)?.name ?? `Unknown(${key})`;
 }

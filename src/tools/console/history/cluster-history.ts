@@ -10,14 +10,14 @@ import { outgoingSecurity } from '../../../server/broker/authentication/outgoing
 import { internalConnection } from '../../../server/broker/requests/internal-requests.ts';
 import type { BrokerServices } from '../../../server/broker/services.ts';
 import { type Endpoint, interBrokerListener } from '../../../server/config/listeners.ts';
-import { ownTransport } from '../../../server/node/backups/own-transport.ts';
+import { localTransport } from '../../../server/node/backups/local-transport.ts';
 import type { BrokerStatus } from '../../../server/node/http/broker-status.ts';
 import { TurnBudget } from '../../../server/system/scheduling/turn-budget.ts';
 import { ClusterSampler, type KnownTopics } from './cluster-sampler.ts';
 import { History, type HistoryDependencies, type HistoryOptions } from './history.ts';
 import { SAMPLING } from './leader-counts.ts';
 import type { Sampler } from './live-samples.ts';
-import { ownBroker } from './own-broker.ts';
+import { localBroker } from './local-broker.ts';
 import { SharedSampler, type SharedSamplerOptions } from './shared-sampler.ts';
 
 export interface ClusterHistoryDependencies extends ClientDependencies, Omit<HistoryDependencies, 'fileSystem'> {
@@ -54,7 +54,7 @@ export function brokerHistory(
   // The history files go directly into the log directory, because Kafka treats each subdirectory as a partition.
   const options = { clientId: 'sluice-history', bootstrapServers: formatEndpoint(endpoint) };
   const cluster = new Cluster(options, { ...dependencies, connect });
-  const own = new ClusterSampler(cluster, new Admin(cluster), ownBroker(services), topicsAtStart);
+  const own = new ClusterSampler(cluster, new Admin(cluster), localBroker(services), topicsAtStart);
   const sampler = sharedSampler(cluster, { brokerId: services.brokerId, own, publish });
   return new History({ directory, ...sampling(cluster, sampler, own) }, dependencies);
 }
@@ -69,10 +69,10 @@ function connectorOfBroker(
 ): ClientDependencies['connect'] {
   const connection = { ...internalConnection(), listenerName: own.listener };
   const budget = TurnBudget.of(services.clock);
-  const transport = ownTransport(async (frame) => {
+  const transport = localTransport(async (frame) => {
     // Without a socket, a series of requests and responses would never return to the event loop.
     if (budget.isSpent()) await budget.next(SAMPLING);
-    return services.servingGate.isOpen ? services.handleOwn(Buffer.from(frame), connection) : undefined;
+    return services.servingGate.isOpen ? services.handleLocal(Buffer.from(frame), connection) : undefined;
   });
   const connectToItself = connectorOf({ clock: dependencies.clock, transport });
   const outgoing = { ...dependencies, tokenSources: new Map() };

@@ -10,7 +10,7 @@ import { LagTimes } from '../../../server/inspect/lag/lag-times.ts';
 import { TurnBudget } from '../../../server/system/scheduling/turn-budget.ts';
 import { type GroupState, groupStates, isUnwritten, LagSum, mayLackGroups } from '../api/snapshot/cluster-snapshot.ts';
 import { CLUSTER, emptyRow, groupSeries, type Row, type Sample, SERIES, topicSeries } from './frames.ts';
-import { type LeaderCounts, leaderCounts, type OwnBroker, SAMPLING, type SampledTopic } from './leader-counts.ts';
+import { type LeaderCounts, type LocalBroker, leaderCounts, SAMPLING, type SampledTopic } from './leader-counts.ts';
 
 interface TopicCounts extends LeaderCounts {
   /** The most recently measured average size of a record on disk. */
@@ -31,12 +31,12 @@ const [RECORDS, BYTES, LAG, LAG_SECONDS] = SERIES.map((_, column) => column) as 
 export class ClusterSampler {
   readonly #cluster: Cluster;
   readonly #admin: Admin;
-  readonly #own: OwnBroker | undefined;
+  readonly #own: LocalBroker | undefined;
   readonly #lagTimes: LagTimes;
   #before: ReadonlyMap<string, TopicCounts> = new Map();
   #known: KnownTopics | undefined;
 
-  constructor(cluster: Cluster, admin: Admin, own?: OwnBroker, known?: KnownTopics) {
+  constructor(cluster: Cluster, admin: Admin, own?: LocalBroker, known?: KnownTopics) {
     this.#known = known;
     this.#cluster = cluster;
     this.#admin = admin;

@@ -26,7 +26,7 @@ export interface LeaderCounts {
 }
 
 /** The local broker, whose process runs the sampler. */
-export interface OwnBroker {
+export interface LocalBroker {
   topics(): Iterable<SampledTopic>;
   /** Returns the high watermark and log size, or undefined if the leader must be queried. */
   logOf(topic: string, partition: number): { readonly endOffset: Offset; readonly size: number } | undefined;
@@ -38,7 +38,7 @@ export const SAMPLING = 'a sample for the console';
 export async function leaderCounts(
   cluster: Cluster,
   topics: readonly SampledTopic[],
-  { before, own }: { readonly before: ReadonlyMap<string, LeaderCounts>; readonly own: OwnBroker | undefined },
+  { before, own }: { readonly before: ReadonlyMap<string, LeaderCounts>; readonly own: LocalBroker | undefined },
 ): Promise<Map<string, LeaderCounts>> {
   const counts = new Map<string, LeaderCounts>();
   await TurnBudget.of(cluster.dependencies.clock).map(SAMPLING, topics, ({ name, id, partitions }) => {

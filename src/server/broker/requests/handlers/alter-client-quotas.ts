@@ -6,7 +6,7 @@ import {
 } from '../../../../common/protocol/apis/alter-client-quotas.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import { EntityType } from '../../../../common/security/quotas/quota-names.ts';
-import { type ResolveHost, resolveHost } from '../../own-address.ts';
+import { type ResolveHost, resolveHost } from '../../local-address.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onCluster } from '../required-permissions.ts';

@@ -24,12 +24,12 @@ export const handleIncrementalAlterConfigs = (services: BrokerServices) =>
     {
       forController: true,
       checkBeforeForwarding: (request: IncrementalAlterConfigsRequest, access) =>
-        handleOwnPart(services, request, access),
+        handleLocalPart(services, request, access),
     },
   );
 
 /** Changes log levels, and checks the changes of broker options. The controller gets what remains. */
-function handleOwnPart(
+function handleLocalPart(
   services: BrokerServices,
   request: IncrementalAlterConfigsRequest,
   access: Access,

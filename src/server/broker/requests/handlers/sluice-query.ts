@@ -80,7 +80,7 @@ export const handleSluiceQuery = (services: BrokerServices) =>
         consoleSample: wantsConsoleSample ? (services.consoleSample() ?? null) : null,
         ...(clientMetrics && clientsWith(clientMetrics, services)),
         ...(outlineTopic !== null && (await outlinesOf(outlineTopic, request.outlinePartitions ?? [], services))),
-        disks: wantsLoad ? await services.balancer.ownLoad() : null,
+        disks: wantsLoad ? await services.balancer.localLoad() : null,
         balancer: wantsBalancer ? await services.balancer.report({ wantsPreview }) : null,
         schemaRegistryUrl: request.wantsSchemaRegistry
           ? (services.registry.endpoint.urlFor(connection.listenerName, connection.remoteAddress) ?? null)

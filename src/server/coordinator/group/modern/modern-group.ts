@@ -166,12 +166,12 @@ export abstract class ModernGroup<Member extends ModernMember, Target> implement
       this.assignmentEpoch = record.value?.assignmentEpoch ?? NO_EPOCH;
       this.assignmentTimestamp = record.value?.assignmentTimestamp ?? 0;
     } else {
-      this.replayOwn(record);
+      this.replayTypeSpecific(record);
     }
   }
 
   /** Applies a record whose value depends on the group type, with `setMember` and `setTarget`. */
-  protected abstract replayOwn(record: CoordinatorRecord): void;
+  protected abstract replayTypeSpecific(record: CoordinatorRecord): void;
 
   /** Undefined removes the member. */
   protected setMember(memberId: string, member: Member | undefined): void {

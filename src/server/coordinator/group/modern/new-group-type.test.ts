@@ -62,7 +62,7 @@ class SeatGroup extends ModernGroup<ModernMember, number> {
     return RECORDS.assignment.record({ groupId: this.groupId, memberId }, { epoch: memberEpoch });
   }
 
-  protected replayOwn(record: CoordinatorRecord): void {
+  protected replayTypeSpecific(record: CoordinatorRecord): void {
     const memberOf = (memberId: string) => this.members.get(memberId) ?? newModernMember(memberId);
     if (RECORDS.member.has(record)) {
       const { key, value } = record;

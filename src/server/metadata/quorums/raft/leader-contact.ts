@@ -111,7 +111,7 @@ export class LeaderContact {
     if (writeProblem !== undefined) return `this node ${writeProblem}`;
     const voters = this.#voterIds();
     const controllers = voters.length === 0 ? 'controllers' : `controllers ${voters.join(', ')}`;
-    const details = [...this.#unreachable(), ...this.#ownVote()];
+    const details = [...this.#unreachable(), ...this.#localVote()];
     const cause = details.length === 0 ? 'all respond, but too few of them may vote' : details.join('; ');
     return `there is no active controller, because no majority of the ${controllers} has elected one (${cause})`;
   }
@@ -128,7 +128,7 @@ export class LeaderContact {
     });
   }
 
-  #ownVote(): string[] {
+  #localVote(): string[] {
     const { mayVote, history } = this.#dependencies.state();
     const voter = latestVoters(history).find(({ id }) => id === this.#self.id);
     if (voter === undefined) return [];

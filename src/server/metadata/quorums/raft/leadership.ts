@@ -14,11 +14,11 @@ import { hasChanged, isVoter, majorityOf, matchesVoter, type ReplicaKey, type Vo
 const RESIGN_FACTOR = 1.5;
 export const KRAFT_VERSION_FEATURE = 'kraft.version';
 /** The levels of `kraft.version` that this release supports. */
-export const OWN_KRAFT_VERSIONS = { min: 0, max: 1 };
+export const SUPPORTED_KRAFT_VERSIONS = { min: 0, max: 1 };
 
 /** This node as a voter. */
-export function ownVoter({ options }: Turn): Voter {
-  return { ...options.self, endpoints: options.endpoints, kraftVersions: OWN_KRAFT_VERSIONS };
+export function localVoter({ options }: Turn): Voter {
+  return { ...options.self, endpoints: options.endpoints, kraftVersions: SUPPORTED_KRAFT_VERSIONS };
 }
 
 /** The deadline by which a majority of the voters must fetch, or the leader resigns. */
@@ -37,7 +37,7 @@ export function becomeLeader(turn: Turn, grantedBy: readonly BrokerId[]): void {
     fetched: new Set(),
     resignAtMs: resignationMs(turn),
     change: undefined,
-    reportedVoters: withVoter(voters, ownVoter(turn)),
+    reportedVoters: withVoter(voters, localVoter(turn)),
   };
   turn.enter(role, { epoch: state.epoch, vote: undefined, leader: { id: self.id, endpoints } });
   turn.update({ failedElections: 0 });
@@ -61,7 +61,7 @@ function firstBatch(turn: Turn, grantedBy: readonly BrokerId[]): LogBatch {
   const records: ControlRecord[] = [{ type, value }];
   const kraftVersion = latestKraftVersion(state.history);
   const known = voters.find((voter) => matchesVoter(voter, options.self));
-  const own = ownVoter(turn);
+  const own = localVoter(turn);
   const isOutdated = offsetOfVoters(state.history) === -1 || (known !== undefined && hasChanged(known, own));
   // A sole voter needs no listener. Without one it keeps its former addresses, because Kafka requires some.
   if (kraftVersion > 0 && isOutdated && own.endpoints.length > 0) {

@@ -151,7 +151,7 @@ export class PeerServer {
   /** Waits for new records for up to `maxWaitMs`. */
   async fetch(request: FetchRequest, listener: string, cancellation: FetchCancellation): Promise<FetchResponse> {
     const partition = request.topics[0]?.partitions[0];
-    if (!this.#isOwnCluster(request.clusterId)) return fetchError(ErrorCode.INCONSISTENT_CLUSTER_ID);
+    if (!this.#isLocalCluster(request.clusterId)) return fetchError(ErrorCode.INCONSISTENT_CLUSTER_ID);
     if (partition?.partition !== 0 || request.maxWaitMs < 0) return fetchError(ErrorCode.INVALID_REQUEST);
     const { node, readLog } = this.#dependencies;
     // Sluice 0.1 brokers follow a single controller and send no epochs.
@@ -200,7 +200,7 @@ export class PeerServer {
   async fetchSnapshot(request: FetchSnapshotRequest, listener: string): Promise<FetchSnapshotResponse> {
     const [topic] = request.topics;
     const partition = topic?.partitions[0];
-    if (!this.#isOwnCluster(request.clusterId)) return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, topics: [] };
+    if (!this.#isLocalCluster(request.clusterId)) return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, topics: [] };
     if (topic === undefined || partition === undefined) return { errorCode: ErrorCode.INVALID_REQUEST, topics: [] };
     const { snapshotId, position, currentLeaderEpoch: epoch, replicaDirectoryId } = partition;
     const id = { offset: snapshotId.endOffset, epoch: snapshotId.epoch };
@@ -245,7 +245,7 @@ export class PeerServer {
   }
 
   async updateRaftVoter(request: UpdateRaftVoterRequest, listener: string): Promise<UpdateRaftVoterResponse> {
-    if (!this.#isOwnCluster(request.clusterId)) return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID };
+    if (!this.#isLocalCluster(request.clusterId)) return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID };
     const { minSupportedVersion: min, maxSupportedVersion: max } = request.kRaftVersionFeature;
     const reply = await this.#answer({
       kind: 'updateVoter',
@@ -281,7 +281,7 @@ export class PeerServer {
     request: Extract<PeerRequest, { kind: 'addVoter' | 'removeVoter' }>,
   ): Promise<AddRaftVoterResponse> {
     const { id, directoryId } = request.replica;
-    if (!this.#isOwnCluster(clusterId)) {
+    if (!this.#isLocalCluster(clusterId)) {
       const errorMessage = `the cluster id ${clusterId} does not match the id of this cluster, ${this.#clusterId}`;
       return Promise.resolve({ errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, errorMessage });
     }
@@ -301,7 +301,7 @@ export class PeerServer {
     return (await this.#dependencies.isElectionStored()) ? reply : undefined;
   }
 
-  #isOwnCluster(clusterId: string | null): boolean {
+  #isLocalCluster(clusterId: string | null): boolean {
     return clusterId === null || clusterId === this.#clusterId;
   }
 
@@ -310,7 +310,7 @@ export class PeerServer {
     readonly clusterId: string | null;
     readonly topics: readonly { readonly topicName: string; readonly partitions: readonly Partition[] }[];
   }): { readonly partition: Partition | undefined; readonly errorCode: ErrorCode } {
-    if (!this.#isOwnCluster(request.clusterId)) {
+    if (!this.#isLocalCluster(request.clusterId)) {
       return { partition: undefined, errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID };
     }
     const [topic] = request.topics;

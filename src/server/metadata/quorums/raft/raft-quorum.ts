@@ -231,7 +231,7 @@ export class RaftQuorum implements MetadataQuorum {
       addresses: new VoterAddresses({
         configuredVoters,
         bootstrapServers: raft.bootstrapServers,
-        ownAddresses: raft.endpoints,
+        localAddresses: raft.endpoints,
         voters,
       }),
       contact: new LeaderContact(self, {

@@ -1,7 +1,7 @@
 /** The timers of each role, and the requests that it sends. */
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { becomeProspective, becomeUnattached, loseElection } from './elections.ts';
-import { ownVoter, resign } from './leadership.ts';
+import { localVoter, resign } from './leadership.ts';
 import { durableEnd, latestEpoch } from './log-summary.ts';
 import type { FetchRequest, Peer, PeerRequest } from './messages.ts';
 import { latestKraftVersion } from './quorum-history.ts';
@@ -137,7 +137,7 @@ function fetchFromLeader(turn: Turn, role: Follower): void {
 function reportFor(turn: Turn, { hasReported }: Follower): PeerRequest | undefined {
   const { epoch, history, mayVote } = turn.state;
   const { self, endpoints, isController, isNamedVoter, joinsAutomatically } = turn.options;
-  const own = ownVoter(turn);
+  const own = localVoter(turn);
   const known = turn.voters.find(({ id }) => id === self.id);
   const level = latestKraftVersion(history);
   if (known !== undefined && isVoter([known], self)) {

@@ -18,7 +18,7 @@ function setUp(own: string) {
   const addresses = new VoterAddresses({
     configuredVoters: [],
     bootstrapServers: ['c1', 'c2', 'c3'].map(at),
-    ownAddresses: [at(own)],
+    localAddresses: [at(own)],
     voters: () =>
       node.voterIds.map((id) => ({
         id,
@@ -64,7 +64,7 @@ function moved() {
   const addresses = new VoterAddresses({
     configuredVoters: [voterAt(1, 'own'), voterAt(2, 'configured')],
     bootstrapServers: [at('own'), at('configured'), at('c3'), { host: 'c3', port: 9094 }],
-    ownAddresses: [at('own')],
+    localAddresses: [at('own')],
     voters: () => [voterAt(2, 'logged'), voterAt(3, 'c3')],
   });
   const choose = () => addresses.choose({ id: 2, ...at('logged') });

@@ -16,7 +16,7 @@ export interface VoterAddressesOptions {
   /** `controller.quorum.bootstrap.servers`. */
   readonly bootstrapServers: readonly Address[];
   /** The controller listeners of this node. */
-  readonly ownAddresses: readonly Address[];
+  readonly localAddresses: readonly Address[];
   /** The voters that the log names now. */
   readonly voters: () => VoterSet;
 }
@@ -49,9 +49,9 @@ export class VoterAddresses {
   choose(peer: Peer): Peer {
     const { id } = peer;
     if (id === undefined) return peer;
-    const { configuredVoters, bootstrapServers, ownAddresses, voters } = this.#options;
+    const { configuredVoters, bootstrapServers, localAddresses, voters } = this.#options;
     const known = [...(configuredVoters.find((voter) => voter.id === id)?.endpoints ?? []), peer];
-    const taken = [...ownAddresses, ...voters().flatMap(({ endpoints }) => endpoints)];
+    const taken = [...localAddresses, ...voters().flatMap(({ endpoints }) => endpoints)];
     const unassigned = bootstrapServers.filter((server) => !taken.some((other) => isSame(other, server)));
     const candidates = [...known, ...unassigned].filter(
       (address, index, all) => all.findIndex((other) => isSame(other, address)) === index,

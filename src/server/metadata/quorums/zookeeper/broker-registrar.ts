@@ -138,11 +138,11 @@ export class BrokerRegistrar {
       return;
     }
     const address = findAddress(registration?.endpoints ?? [], this.#options.interBrokerListener);
-    const isOwnAddress = endpoints.some(({ host, port }) => host === address?.host && port === address.port);
+    const isLocalAddress = endpoints.some(({ host, port }) => host === address?.host && port === address.port);
     const { clock, logger, connectController } = this.#dependencies;
     if (
       address !== undefined &&
-      !isOwnAddress &&
+      !isLocalAddress &&
       (await probe((options) => connectController(address, options))) === 'alive'
     ) {
       this.#fail(requested, `node.id=${brokerId} is used by the broker at ${formatEndpoint(address)}`);

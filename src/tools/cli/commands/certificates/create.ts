@@ -89,7 +89,7 @@ function missingCertificates(directory: string, { host: hosts, user }: CreateCer
       `choose a different name, using only letters, digits, dots, dashes and underscores`,
     );
   }
-  const broker = { name: BROKER, hosts: [...new Set([...hosts, ...ownNames()])] };
+  const broker = { name: BROKER, hosts: [...new Set([...hosts, ...localNames()])] };
   const wanted: Omit<NewCertificate, 'validity'>[] = [broker, { name: user }];
   const exists = ({ name }: { readonly name: string }): boolean => disk.exists(join(directory, `${name}.pem`));
   const present = wanted.filter(exists);
@@ -104,7 +104,7 @@ function missingCertificates(directory: string, { host: hosts, user }: CreateCer
 const isBroker = ({ name }: { readonly name: string }): boolean => name === BROKER;
 
 /** The host names and addresses at which clients can reach this machine. */
-function ownNames(): string[] {
+function localNames(): string[] {
   const addresses = Object.values(networkInterfaces())
     .flatMap((each) => each ?? [])
     .filter(({ address }) => !address.startsWith('fe80:'))

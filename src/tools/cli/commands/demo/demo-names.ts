@@ -1,7 +1,7 @@
 /** The demo shares its data directory with `sluice start`, so it never deletes anything and uses only unused names. */
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
-import { ownRegistry } from '../../../../client/schemas/own-registry.ts';
+import { builtInRegistry } from '../../../../client/schemas/built-in-registry.ts';
 
 export interface DemoNames {
   readonly topic: string;
@@ -20,7 +20,7 @@ export async function findFreeNames(cluster: Cluster, signal: AbortSignal): Prom
   const admin = new Admin(cluster);
   const topics = (await admin.listTopics({ signal })).map(({ name }) => name);
   const groups = (await admin.listGroups({ signal })).map(({ id }) => id);
-  const subjects = (await (await ownRegistry(cluster, { signal }))?.subjects({ deleted: true })) ?? [];
+  const subjects = (await (await builtInRegistry(cluster, { signal }))?.subjects({ deleted: true })) ?? [];
   const used = new Set([...topics, ...groups, ...subjects]);
   for (let run = 1; ; run++) {
     const names = run === 1 ? USUAL_NAMES : namesWith(`-${run}`);

@@ -3,11 +3,11 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
+import { commandName } from '../../command-name.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { colours } from '../../output/colours.ts';
 import { printLine } from '../../output/output.ts';
 import { formatBytes } from '../../output/progress.ts';
-import { ownCommand } from '../../own-command.ts';
 import { packageFile } from '../../package-file.ts';
 import { type ForegroundBroker, type RunBrokerOptions, runBroker } from '../start/run-broker.ts';
 import { type DemoNames, findFreeNames, USUAL_NAMES } from './demo-names.ts';
@@ -141,7 +141,7 @@ function printNextSteps(addresses: string, { topic, orders, queue }: DemoNames, 
   printLine(
     `\nThe broker keeps running. Any Kafka client can connect to ${colours.bold(addresses)}. In another terminal:`,
   );
-  const sluice = ownCommand(process.argv[1]!, process.cwd());
+  const sluice = commandName(process.argv[1]!, process.cwd());
   const brokers = addresses === 'localhost:9092' ? '' : ` -b ${addresses}`;
   for (const command of [
     `${sluice} consume ${topic} --offset -1 --exit --format '%p:%o %v\\n'${brokers}`,

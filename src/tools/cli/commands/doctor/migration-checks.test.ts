@@ -17,8 +17,8 @@ import {
   checkFeatureLevels,
   checkGroupTypes,
   checkNoDelayedJobs,
-  checkOwnConfigs,
   checkRecordFormats,
+  checkSluiceConfigs,
   noteIgnored,
 } from './migration-checks.ts';
 
@@ -124,7 +124,7 @@ test('reports the delayed jobs and configs that a rollback to Kafka would lose',
     findings,
   );
   const sources: Record<string, string> = { a: 'topic', b: 'default', g: 'group', 1: 'file' };
-  await checkOwnConfigs(
+  await checkSluiceConfigs(
     {
       listGroups: async () => [{ id: 'g', type: 'share', state: 'Stable', protocolType: '' }],
       describeConfigs: async (resources) =>

@@ -13,7 +13,7 @@ import { refusalOf } from '../../../../server/config/effect.ts';
 import { explainUnknownTopicOption } from '../../../../server/config/hints.ts';
 import { optionProblem } from '../../../../server/config/load-broker-config.ts';
 import { findTopicOption } from '../../../../server/config/topic-options.ts';
-import { OWN_FEATURES } from '../../../../server/controller/registration.ts';
+import { SUPPORTED_FEATURES } from '../../../../server/controller/registration.ts';
 import type { CheckedCluster } from '../../../../server/inspect/checks/check-cluster.ts';
 import type { Findings } from '../../../../server/inspect/checks/findings.ts';
 import { partitionsWithOldFormats } from '../../../../server/inspect/cluster/record-formats.ts';
@@ -40,7 +40,7 @@ export function checkFeatureLevels(features: readonly Feature[], findings: Findi
   }
   let rejected = 0;
   for (const { name, level } of features) {
-    const own = OWN_FEATURES.find((each) => each.name === name);
+    const own = SUPPORTED_FEATURES.find((each) => each.name === name);
     if (own === undefined || level <= own.maxSupportedVersion) continue;
     const message = `${name} has level ${level}, but Sluice supports levels up to ${own.maxSupportedVersion}`;
     const remedy = `Wait for a version of Sluice that supports it, or lower it: kafka-features downgrade --feature ${name}=${own.maxSupportedVersion}.`;
@@ -90,7 +90,7 @@ export function checkNoDelayedJobs(partitions: readonly CountedPartition[], find
 }
 
 /** Checks for a rollback to Kafka, whose metadata snapshots drop unknown configs. */
-export async function checkOwnConfigs(
+export async function checkSluiceConfigs(
   admin: Pick<Admin, 'describeConfigs' | 'listGroups'>,
   { topics, brokers }: Pick<CheckedCluster, 'topics' | 'brokers'>,
   findings: Findings,

@@ -32,8 +32,8 @@ import {
   checkNoDelayedJobs,
   checkNoMirrors,
   checkOptions,
-  checkOwnConfigs,
   checkRecordFormats,
+  checkSluiceConfigs,
   checkTopicConfigs,
 } from './migration-checks.ts';
 import { checkStore, compareStore, type StoreCheckOptions } from './store-checks.ts';
@@ -103,7 +103,7 @@ function migrationChecks(
     ['migration-topics', () => checkTopicConfigs(admin, topics, findings)],
     ['migration-mirrors', () => checkNoMirrors(cluster, findings)],
     ['migration-jobs', async () => checkNoDelayedJobs(await countAllQueues(cluster, brokers), findings)],
-    ['migration-configs', () => checkOwnConfigs(admin, { topics, brokers }, findings)],
+    ['migration-configs', () => checkSluiceConfigs(admin, { topics, brokers }, findings)],
     ['migration-records', () => checkRecordFormats(cluster, state, findings)],
   ];
 }

@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { LogLevel } from '../../../../common/base/logging/logger.ts';
 import type { BrokerId } from '../../../../common/base/units.ts';
-import { ownProgram } from '../../keep-package.ts';
+import { currentProgram } from '../../keep-package.ts';
 
 /** A child process sends this to its parent when its broker is ready. */
 export interface ReadyMessage {
@@ -33,7 +33,7 @@ export function startBrokerProcess(
   set: readonly string[],
   options: { readonly config?: string; readonly container?: boolean; readonly logLevel: LogLevel },
 ): BrokerProcess {
-  const { node, script } = ownProgram();
+  const { node, script } = currentProgram();
   if (script === undefined) throw new SluiceError('START_FAILED', 'cannot find the script of this program');
   const args = [
     ...(options.config === undefined ? [] : ['--config', options.config]),

@@ -107,7 +107,9 @@ export function replicationDefaults(count: number, config: BrokerConfig): string
     'offsets.topic.replication.factor': replicas,
     'min.insync.replicas': replicas === REPLICATION_FACTOR ? 2 : 1,
   };
-  return Object.entries(defaults).flatMap(([name, value]) => (config.hasOwnValue(name) ? [] : [`${name}=${value}`]));
+  return Object.entries(defaults).flatMap(([name, value]) =>
+    config.hasExplicitValue(name) ? [] : [`${name}=${value}`],
+  );
 }
 
 async function stopChild({ process: child, ended }: BrokerProcess): Promise<void> {

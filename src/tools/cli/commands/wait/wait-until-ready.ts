@@ -10,7 +10,7 @@ import { wholeNumber } from '../../input/arguments.ts';
 import { duration } from '../../input/times.ts';
 import { printJson, printLine } from '../../output/output.ts';
 import { loadConfiguration } from '../start/configuration.ts';
-import { checkOwnNode } from './check-own-node.ts';
+import { checkLocalNode } from './check-local-node.ts';
 
 export interface WaitOptions extends ConnectionOptions {
   readonly minBrokers?: string;
@@ -34,7 +34,7 @@ export async function waitUntilReady(options: WaitOptions & JsonOptions): Promis
 export async function untilReady(options: WaitOptions): Promise<number> {
   const timeout = options.timeout ?? DEFAULT_TIMEOUT;
   const timeoutMs = duration('--timeout', timeout);
-  const check = options.container === true ? ownNodeCheck() : clusterCheck(options);
+  const check = options.container === true ? localNodeCheck() : clusterCheck(options);
   const startedMs = systemClock.monotonicMs();
   const end = new AbortController();
   let reason = new SluiceError('CLUSTER_UNREACHABLE', 'no broker responds');
@@ -57,9 +57,9 @@ function isTemporary(error: unknown): error is SluiceError {
   return error instanceof SluiceError && (error.retriable || exitCodeOf(error) === ExitCode.UNREACHABLE);
 }
 
-function ownNodeCheck(): Check {
+function localNodeCheck(): Check {
   const config = loadConfiguration({ container: true, set: [] });
-  return (signal) => checkOwnNode(config, signal);
+  return (signal) => checkLocalNode(config, signal);
 }
 
 function clusterCheck(options: WaitOptions): Check {

@@ -220,7 +220,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, TopicPartitions> 
 
   // State changes, only when records are replayed.
 
-  protected replayOwn(record: CoordinatorRecord): void {
+  protected replayTypeSpecific(record: CoordinatorRecord): void {
     const { kinds, members } = this;
     if (kinds.member.has(record)) {
       const { memberId } = record.key;

@@ -134,7 +134,7 @@ export class ShareGroup extends ModernGroup<ShareMember, TopicPartitions> {
     return [SHARE_RECORDS.statePartitions.tombstone({ groupId: this.groupId })];
   }
 
-  protected replayOwn(record: CoordinatorRecord): void {
+  protected replayTypeSpecific(record: CoordinatorRecord): void {
     this.#hasUnassigned = undefined;
     if (SHARE_RECORDS.member.has(record)) {
       const { key, value } = record;

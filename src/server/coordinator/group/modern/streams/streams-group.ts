@@ -168,7 +168,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, Tasks> {
     super.replay(record);
   }
 
-  protected replayOwn(record: CoordinatorRecord): void {
+  protected replayTypeSpecific(record: CoordinatorRecord): void {
     const { kinds, members } = this;
     if (kinds.member.has(record)) {
       const { key, value } = record;

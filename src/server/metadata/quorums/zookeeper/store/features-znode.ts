@@ -5,7 +5,7 @@
  */
 import { SluiceError } from '../../../../../common/base/errors.ts';
 import { JsonFields } from './json-fields.ts';
-import { json, OWN_FEATURES } from './znodes.ts';
+import { json, SLUICE_FEATURES } from './znodes.ts';
 
 export const FEATURES = '/feature';
 
@@ -20,7 +20,7 @@ export function featuresData(levels: FeatureLevels): Buffer {
   return json({ version: KAFKA_VERSION, status: DISABLED, features: Object.fromEntries(ranges) });
 }
 
-export function ownFeaturesData(levels: FeatureLevels): Buffer {
+export function sluiceFeaturesData(levels: FeatureLevels): Buffer {
   return json({ version: 1, features: Object.fromEntries(levels) });
 }
 
@@ -38,14 +38,14 @@ export function readFeatures(shared: Buffer, own: Buffer): FeatureLevels {
       isRange(name) ? features.object(name).number('max_version_level') : features.number(name),
     ]),
   );
-  return names.every(isRange) ? (readOwnFeatures(own) ?? levels) : levels;
+  return names.every(isRange) ? (readSluiceFeatures(own) ?? levels) : levels;
 }
 
 /** Undefined if there are none yet, or if they are unreadable. */
-export function readOwnFeatures(own: Buffer): FeatureLevels | undefined {
+export function readSluiceFeatures(own: Buffer): FeatureLevels | undefined {
   if (own.length === 0) return undefined;
   try {
-    const features = JsonFields.parse(OWN_FEATURES, own).require('features').object('features');
+    const features = JsonFields.parse(SLUICE_FEATURES, own).require('features').object('features');
     return new Map(features.names().map((name) => [name, features.number(name)]));
   } catch (error) {
     if (error instanceof SluiceError) return undefined;

@@ -29,9 +29,9 @@ import {
   FEATURES,
   type FeatureLevels,
   featuresData,
-  ownFeaturesData,
   readFeatures,
-  readOwnFeatures,
+  readSluiceFeatures,
+  sluiceFeaturesData,
 } from './features-znode.ts';
 import { corruptZnode } from './json-fields.ts';
 import { type LoadedSecurity, loadSecurity } from './load-security.ts';
@@ -59,7 +59,6 @@ import {
   KNOWN_BROKERS,
   knownBrokerData,
   NO_DATA,
-  OWN_FEATURES,
   PRODUCER_IDS,
   partitionPath,
   partitionsPath,
@@ -70,6 +69,7 @@ import {
   readState,
   readTopic,
   SECURITY_RECORDS,
+  SLUICE_FEATURES,
   stateData,
   statePath,
   TOPICS,
@@ -128,9 +128,9 @@ class ImageLoader {
 
   async load(): Promise<LoadedImage> {
     const { clusterId, epoch } = this.#options;
-    const [features, ownFeatures, brokers, producerIds, earlier, security, deleted, names] = await Promise.all([
+    const [features, sluiceFeatures, brokers, producerIds, earlier, security, deleted, names] = await Promise.all([
       this.#data(FEATURES),
-      this.#data(OWN_FEATURES),
+      this.#data(SLUICE_FEATURES),
       this.#brokers(),
       this.#data(PRODUCER_IDS),
       this.#recordsOfFirstRelease(),
@@ -144,7 +144,7 @@ class ImageLoader {
     const configs = await this.#configs(new Set(topicNames), deletedTopics);
     for (const name of deleted) await this.#completeDeletion(name);
     const records: MetadataRecord[] = [];
-    for (const [name, featureLevel] of this.#features(features, ownFeatures?.data ?? NO_DATA)) {
+    for (const [name, featureLevel] of this.#features(features, sluiceFeatures?.data ?? NO_DATA)) {
       records.push(newRecord('featureLevel', { name, featureLevel }));
     }
     for (const broker of brokers.values()) records.push(brokerRecord(broker));
@@ -163,7 +163,7 @@ class ImageLoader {
   #features(znode: Znode | undefined, own: Buffer): FeatureLevels {
     if (znode === undefined) return new Map();
     const levels = this.#featureLevels(znode, own);
-    const isWritten = znode.data.equals(featuresData(levels)) && own.equals(ownFeaturesData(levels));
+    const isWritten = znode.data.equals(featuresData(levels)) && own.equals(sluiceFeaturesData(levels));
     if (levels.size > 0 && !isWritten) this.#repairs.push([...changeFeatures(levels)]);
     return levels;
   }
@@ -176,7 +176,7 @@ class ImageLoader {
       return features;
     };
     return readOrRecover(levels, (error) => {
-      const known = this.#recovery.image?.features ?? readOwnFeatures(own);
+      const known = this.#recovery.image?.features ?? readSluiceFeatures(own);
       const consequence = known === undefined ? 'the features are reset to the defaults of a new cluster' : RESTORED;
       this.#recovery.report(error, znode.data, { znode: FEATURES, consequence });
       return known ?? new Map();

@@ -12,7 +12,7 @@ import type { LeaderEpoch, Offset } from '../../../../../common/base/units.ts';
 import type { Operation } from '../../../../zookeeper/zookeeper.ts';
 import type { MetadataDelta, TopicChange } from '../../../delta.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE, type TopicImage } from '../../../image.ts';
-import { FEATURES, type FeatureLevels, featuresData, ownFeaturesData } from './features-znode.ts';
+import { FEATURES, type FeatureLevels, featuresData, sluiceFeaturesData } from './features-znode.ts';
 import { securityZnodes, znodeChanges } from './security-znodes.ts';
 import {
   configData,
@@ -21,11 +21,11 @@ import {
   knownBrokerData,
   knownBrokerPath,
   NO_DATA,
-  OWN_FEATURES,
   PRODUCER_IDS,
   partitionPath,
   partitionsPath,
   producerIdsData,
+  SLUICE_FEATURES,
   stateData,
   statePath,
   topicData,
@@ -126,7 +126,7 @@ function* groupsOf({ before, after, delta }: PlannedChange, epoch: LeaderEpoch):
 export function changeFeatures(levels: FeatureLevels): OperationGroup {
   return [
     { kind: 'setData', path: FEATURES, data: featuresData(levels) },
-    { kind: 'setData', path: OWN_FEATURES, data: ownFeaturesData(levels) },
+    { kind: 'setData', path: SLUICE_FEATURES, data: sluiceFeaturesData(levels) },
   ];
 }
 

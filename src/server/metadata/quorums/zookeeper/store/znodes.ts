@@ -30,7 +30,7 @@ export const KNOWN_BROKERS = '/sluice/brokers';
 export const SECURITY_RECORDS = '/sluice/carried';
 /** Every controller write bumps this znode's version, and checks the version left by the previous write. */
 export const COMMIT = '/sluice/commit';
-export const OWN_FEATURES = '/sluice/features';
+export const SLUICE_FEATURES = '/sluice/features';
 
 /** Created by the first broker. Parents come before their children. */
 export const PERSISTENT_PATHS: readonly string[] = [
@@ -58,7 +58,7 @@ export const PERSISTENT_PATHS: readonly string[] = [
   KNOWN_BROKERS,
   SECURITY_RECORDS,
   COMMIT,
-  OWN_FEATURES,
+  SLUICE_FEATURES,
 ];
 
 export function json(value: unknown): Buffer {

@@ -7,7 +7,7 @@ import { RegistryClient } from './registry-client.ts';
 import type { ConnectionSettings } from './registry-connection.ts';
 
 /** Uses the client's credentials, and fails over to another broker if one fails. Undefined if there is no registry. */
-export async function ownRegistry(
+export async function builtInRegistry(
   cluster: Cluster,
   settings: ConnectionSettings & { readonly operationTimeoutMs?: number } = {},
 ): Promise<RegistryClient | undefined> {

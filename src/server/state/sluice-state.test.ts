@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { configRules } from './own-state.ts';
+import { configRules } from './sluice-state.ts';
 import { policyCheck } from './topic-policy.ts';
 
 test('backups and mirrors omit cluster-specific configs', () => {

@@ -34,7 +34,7 @@ const CONFIG = {
 };
 
 export class StockedNode {
-  readonly #root = realpathSync(makeTemporaryDirectory('own-state'));
+  readonly #root = realpathSync(makeTemporaryDirectory('sluice-state'));
   readonly home = join(this.#root, 'home');
   /** After its first life, and after its second. */
   older: Piece[] = [];

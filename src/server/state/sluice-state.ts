@@ -1,7 +1,7 @@
 /**
  * The table of everything that Sluice stores beyond Kafka's formats, and the resulting rules for configs.
- * docs/internals/formats.md is generated from this table and explains its columns. test/integration/own-state runs each
- * failure scenario against a node.
+ * docs/internals/formats.md is generated from this table and explains its columns. test/integration/sluice-state runs
+ * each failure scenario against a node.
  */
 import { BoundedMap } from '../../common/base/collections/bounded-map.ts';
 import type { ProblemKind } from '../system/problem.ts';
@@ -74,7 +74,7 @@ const DELAYS: Rules = {
 };
 
 // biome-ignore format: a row is a line
-export const OWN_STATE = {
+export const SLUICE_STATE = {
   // name, owner, codec, since, copied by, if lost, if older, if copied, after Kafka, rules
   file: [
     ['sluice-incarnations', 'storage', 'JSON', '78167f8', 'neither', 'repaired', 'reported', 'reported', 'kept'],
@@ -185,7 +185,7 @@ export const FOREIGN_CONFIGS: readonly (readonly [names: string, copiedBy: Copie
   ['segment.* internal.segment.* flush.* index.* file.* preallocate', 'both', { isOfFiles: true }],
 ];
 
-const CONFIGS = [...OWN_STATE.topicConfig, ...OWN_STATE.groupConfig, ...OWN_STATE.brokerConfig]
+const CONFIGS = [...SLUICE_STATE.topicConfig, ...SLUICE_STATE.groupConfig, ...SLUICE_STATE.brokerConfig]
   .map(([name, , , , copiedBy, , , , , rules]: StateRow) => configRow(name, copiedBy, rules))
   .concat(FOREIGN_CONFIGS.flatMap(([names, ...rest]) => names.split(' ').map((name) => configRow(name, ...rest))));
 const PLAIN_CONFIG = configRow('*', 'both');

@@ -16,7 +16,7 @@ import { httpAddress } from '../../../../server/node/http/http-address.ts';
 const MAX_RESPONSE_BYTES = 2 ** 20;
 
 /** Rejects with a retriable SluiceError unless the node is ready. Without an HTTP listener, open ports are enough. */
-export async function checkOwnNode(config: BrokerConfig, signal: AbortSignal): Promise<void> {
+export async function checkLocalNode(config: BrokerConfig, signal: AbortSignal): Promise<void> {
   const address = httpAddress(config);
   try {
     if (address !== undefined && address.port !== 0) return await askIfReady(config, address, signal);

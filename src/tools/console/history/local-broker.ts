@@ -1,8 +1,8 @@
 /** Reads the partitions that a broker leads from its memory, which costs far less than requests to itself. */
 import type { BrokerServices } from '../../../server/broker/services.ts';
-import type { OwnBroker } from './leader-counts.ts';
+import type { LocalBroker } from './leader-counts.ts';
 
-export function ownBroker({ quorum, replicas, brokerId }: BrokerServices): OwnBroker {
+export function localBroker({ quorum, replicas, brokerId }: BrokerServices): LocalBroker {
   return {
     topics: () => quorum.image().topics.byName.values(),
     logOf(topic, partition) {

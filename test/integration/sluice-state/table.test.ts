@@ -8,18 +8,18 @@ import { poll } from '../../../src/common/base/until.test-support.ts';
 import { Client } from '../../../src/index.ts';
 import { groupOptionNames } from '../../../src/server/config/group-config.ts';
 import { topicOptionNames } from '../../../src/server/config/topic-options.ts';
-import { type Outcome, OWN_STATE, patternOf, type StateRow } from '../../../src/server/state/own-state.ts';
+import { type Outcome, patternOf, SLUICE_STATE, type StateRow } from '../../../src/server/state/sluice-state.ts';
 import { filesIn } from '../../../src/server/system/process/installed-files.ts';
 import { startTestBroker, type TestBroker } from '../../harness/sluice/test-broker.ts';
 import { projectRoot } from '../../harness/system/paths.ts';
-import { loseZnode, ownZnodes } from './lost-znode.ts';
+import { loseZnode, sluiceZnodes } from './lost-znode.ts';
 import { MIRRORED, type RunningNode, StockedNode, served, upload } from './stocked-node.ts';
 import { keyOf, type Piece, type Place, readPieces } from './stored-pieces.ts';
 import { type OnNode, WALKS, type Walk } from './walks.ts';
 
 const ACCIDENTS = ['lost', 'older', 'copied'] as const;
 type Accident = (typeof ACCIDENTS)[number];
-const TABLE = Object.entries(OWN_STATE) as [Place, readonly StateRow[]][];
+const TABLE = Object.entries(SLUICE_STATE) as [Place, readonly StateRow[]][];
 const WAIT = { pauseMs: 10 };
 
 const PARTITION_FILE =
@@ -36,7 +36,7 @@ function isKafkas({ place, name }: Piece): boolean {
 }
 
 function rowOf({ place, name }: Pick<Piece, 'place' | 'name'>): string | undefined {
-  return OWN_STATE[place].find(([pattern]) => patternOf(pattern).test(name))?.[0];
+  return SLUICE_STATE[place].find(([pattern]) => patternOf(pattern).test(name))?.[0];
 }
 
 const [node, foreign] = [new StockedNode(), new StockedNode()];
@@ -76,12 +76,12 @@ it('a populated node serves all its data and reports no problems', async () => {
   assert.deepEqual(await reportsOf(running), []);
 });
 
-it('all Sluice-specific state in a populated node, its bucket and its znodes has a row in OWN_STATE', async () => {
+it('all Sluice-specific state in a populated node, its bucket and its znodes has a row in SLUICE_STATE', async () => {
   const options = [
     ...topicOptionNames.map((name) => ({ place: 'topicConfig', name, value: '' }) as const),
     ...groupOptionNames.map((name) => ({ place: 'groupConfig', name, value: '' }) as const),
   ];
-  const znodes = (await ownZnodes()).map((name) => ({ place: 'znode', name, value: '' }) as const);
+  const znodes = (await sluiceZnodes()).map((name) => ({ place: 'znode', name, value: '' }) as const);
   const own = [...node.older, ...node.present, ...options].filter((each) => !isKafkas(each));
   assert.deepEqual([...own, ...znodes].filter((each) => rowOf(each) === undefined).map(keyOf), []);
 });

@@ -6,7 +6,7 @@ import {
   ROOT,
 } from '../../../src/server/metadata/quorums/zookeeper/quorum-world.test-support.ts';
 import { newRecord } from '../../../src/server/metadata/records.ts';
-import type { Outcome } from '../../../src/server/state/own-state.ts';
+import type { Outcome } from '../../../src/server/state/sluice-state.ts';
 import { collect, type LogLine } from '../../harness/sluice/test-broker.ts';
 
 const BROKER = { brokerId: 1, brokerEpoch: 5, incarnationId: 'AAAAAAAAAAAAAAAAAAAAZA', logDirs: [], rack: null };
@@ -21,7 +21,7 @@ async function stockedWorld(lines: LogLine[] = []) {
   return { world, content, paths: () => world.ensemble.tree.paths().map((path) => path.slice(ROOT.length)) };
 }
 
-export async function ownZnodes(): Promise<string[]> {
+export async function sluiceZnodes(): Promise<string[]> {
   return (await stockedWorld()).paths().filter((path) => /^\/sluice[^/]*\/[^/]+$/.test(path));
 }
 

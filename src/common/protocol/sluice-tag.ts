@@ -4,4 +4,4 @@
  * the field sends an ordinary response without it. Use it only to extend an existing message. New queries belong in
  * SluiceQuery.
  */
-export const OWN_TAG = 10_000;
+export const SLUICE_TAG = 10_000;

@@ -10,7 +10,7 @@ export type ResolveHost = (host: string) => Promise<readonly string[]>;
 
 export const resolveHost: ResolveHost = (host) => systemResolver.addressesOf(host);
 
-export async function isOwnHost(host: string, resolve: ResolveHost = resolveHost): Promise<boolean> {
+export async function isLocalHost(host: string, resolve: ResolveHost = resolveHost): Promise<boolean> {
   if (isWildcard(host) || isLoopback(host)) return true;
   // In Kubernetes, DNS does not resolve the name of a pod until the broker in it is ready.
   if (firstLabel(host) === firstLabel(hostname())) return true;

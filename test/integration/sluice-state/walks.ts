@@ -1,5 +1,5 @@
 /** How each cell of the table of own state is shown: for each row, in the order lost, older, copied. */
-import type { OWN_STATE } from '../../../src/server/state/own-state.ts';
+import type { SLUICE_STATE } from '../../../src/server/state/sluice-state.ts';
 import { backUp, type RunningNode, type served } from './stocked-node.ts';
 
 /** The accident is done to the stocked node. */
@@ -29,7 +29,7 @@ export type Walk =
   | { readonly kind: 'never'; readonly why: string };
 
 type Three = readonly [lost: Walk, older: Walk, copied: Walk];
-type Walks = { readonly [Place in keyof typeof OWN_STATE]: Record<(typeof OWN_STATE)[Place][number][0], Three> };
+type Walks = { readonly [Place in keyof typeof SLUICE_STATE]: Record<(typeof SLUICE_STATE)[Place][number][0], Three> };
 
 const node = (options: Omit<OnNode, 'kind'> = {}): Walk => ({ kind: 'node', ...options });
 const says = (pattern: RegExp, options: Omit<OnNode, 'kind'> = {}): Walk => node({ ...options, says: pattern });

@@ -7,11 +7,11 @@ import { applyRecords } from '../../../src/server/metadata/image-builder.ts';
 import { recordsOf } from '../../../src/server/metadata/image-records.ts';
 import { encodeSnapshot, snapshotFileName } from '../../../src/server/metadata/quorums/snapshot-file.ts';
 import { type MetadataRecord, newRecord } from '../../../src/server/metadata/records.ts';
-import type { OWN_STATE } from '../../../src/server/state/own-state.ts';
+import type { SLUICE_STATE } from '../../../src/server/state/sluice-state.ts';
 import { disk } from '../../../src/server/system/files/disk.ts';
 import { readMetadataLog } from '../../../src/tools/repair/read-metadata-log.ts';
 
-export type Place = keyof typeof OWN_STATE;
+export type Place = keyof typeof SLUICE_STATE;
 
 export interface Piece {
   readonly place: Place;

@@ -7,7 +7,7 @@ import { FRAME_PREFIX_BYTES } from '../../../common/network/frame-reader.ts';
 import type { Transport } from '../../../common/network/transport.ts';
 
 /** `handle` takes and returns frames without their length, and undefined to close the connection. */
-export function ownTransport(handle: (frame: Uint8Array) => Promise<Uint8Array | undefined>): Transport {
+export function localTransport(handle: (frame: Uint8Array) => Promise<Uint8Array | undefined>): Transport {
   return {
     listen: () => Promise.reject(new Error('this transport only connects')),
     connect({ host, port }, listener) {
