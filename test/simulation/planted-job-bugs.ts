@@ -2,7 +2,7 @@
 import { JobState } from '../../src/common/protocol/apis/sluice-jobs.ts';
 import { JobLocks } from '../../src/server/queues/delivery/job-locks.ts';
 import { WaitingJobs } from '../../src/server/queues/delivery/waiting-jobs.ts';
-import { FactWriter } from '../../src/server/queues/jobs/fact-writer.ts';
+import { JobStateWriter } from '../../src/server/queues/jobs/job-state-writer.ts';
 import type { JobChange } from '../../src/server/queues/jobs/ledger-types.ts';
 import { Schedules } from '../../src/server/queues/jobs/schedules.ts';
 import { Table } from '../../src/server/queues/jobs/table.ts';
@@ -11,8 +11,8 @@ import { CALM, KILLS } from './planted-queue-bugs.ts';
 
 /** Changes what a leader stores, but not what it has in memory. */
 function storeAsWaiting(state: JobState): (() => void)[] {
-  const { addChange } = FactWriter.prototype;
-  function value(this: FactWriter, table: Table, offset: number, change: JobChange): void {
+  const { addChange } = JobStateWriter.prototype;
+  function value(this: JobStateWriter, table: Table, offset: number, change: JobChange): void {
     addChange.call(
       this,
       table,
@@ -20,7 +20,7 @@ function storeAsWaiting(state: JobState): (() => void)[] {
       change.state === state ? { ...change, state: JobState.waiting, timeMs: 0 } : change,
     );
   }
-  return [replace(FactWriter.prototype, 'addChange', { value })];
+  return [replace(JobStateWriter.prototype, 'addChange', { value })];
 }
 
 export const JOB_BUGS: readonly PlantedBug[] = [

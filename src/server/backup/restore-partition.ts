@@ -8,7 +8,7 @@ import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { batchesFrom, emptyBatches, joinBatches } from '../../common/records/batch-runs.ts';
 import { wholeBatches } from '../../common/records/bounds.ts';
 import type { ClusterAccess } from './job.ts';
-import { withoutLaterProgress } from './later-facts.ts';
+import { withoutLaterProgress } from './later-progress.ts';
 import type { RecordFile } from './manifest.ts';
 import { releaseRecordBuffer } from './record-buffers.ts';
 import type { SourcePartition } from './restore/scope.ts';

@@ -2,7 +2,7 @@
  * Permissions and quotas of the users who declared schedules. They are enforced without a connection, because none is
  * open when a job is due.
  */
-import type { ScheduleOwner } from '../../common/protocol/state/job-facts.ts';
+import type { ScheduleOwner } from '../../common/protocol/state/job-state-record.ts';
 import type { AclAuthorizer } from '../../common/security/acl-authorizer.ts';
 import { ResourceType } from '../../common/security/acl-types.ts';
 import { Operation } from '../../common/security/operations.ts';

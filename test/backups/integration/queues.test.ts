@@ -117,7 +117,7 @@ test('if a job is restored as done, the follow-up job that its handler added is 
   const unfinished = [...Array(added.length + 1).keys()].slice(done.length);
   await eventually(async () => assert.deepEqual(ran, unfinished));
 
-  // A later time needs the facts that this backup leaves out.
+  // A later time needs the job state records that this backup leaves out.
   const timeMs = await unusedTime();
   await backUp();
   const later = await restore(await manifestAt(job, timeMs), 'first', 'first-later');

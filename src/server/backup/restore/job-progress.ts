@@ -4,7 +4,7 @@
  */
 import type { Offset } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
-import { factsIn } from '../../../common/records/fact-batch.ts';
+import { jobStateIn } from '../../../common/records/job-state-batch.ts';
 import { isJobQueue } from '../manifest.ts';
 import { batchesIn } from './saved-batches.ts';
 import {
@@ -61,7 +61,7 @@ async function lastSnapshotOffset(
     let found: Offset | undefined;
     for await (const bytes of batchesIn(job, source, topic, { partition, file, endsAtDamage: false })) {
       if (batch.baseOffset(bytes, 0) >= endOffset) break;
-      found = factsIn(bytes, 0)?.snapshotOffset ?? found;
+      found = jobStateIn(bytes, 0)?.snapshotOffset ?? found;
     }
     if (found !== undefined) return found;
   }

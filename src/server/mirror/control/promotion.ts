@@ -12,7 +12,7 @@ import { DEAD_LETTER_TOPIC_CONFIG } from '../../../common/config-names/queues.ts
 import { SCHEMAS_TOPIC } from '../../../common/config-names/system-topics.ts';
 import { batchBytes, lastOffset } from '../../../common/records/batch.ts';
 import { holdsCopies, holdsScheduledJobs } from '../../../common/records/delivery-time.ts';
-import { factsIn } from '../../../common/records/fact-batch.ts';
+import { jobStateIn } from '../../../common/records/job-state-batch.ts';
 import { nameOf, partitionsOf } from '../../backup/job.ts';
 import { readerOf } from '../../backup/leader-log.ts';
 import type { Cutover } from '../../config/mirrors.ts';
@@ -248,7 +248,8 @@ export async function hasOnlyInternalWrites(
     const offset = next;
     const bytes = await read(offset);
     for (let at = 0; at < bytes.length; at += batchBytes(bytes, at)) {
-      if (!holdsCopies(bytes, at) && !holdsScheduledJobs(bytes, at) && factsIn(bytes, at) === undefined) return false;
+      if (!holdsCopies(bytes, at) && !holdsScheduledJobs(bytes, at) && jobStateIn(bytes, at) === undefined)
+        return false;
       next = lastOffset(bytes, at) + 1;
     }
     if (next <= offset) return false;

@@ -290,9 +290,9 @@ function charged<Result>(
   call: (deliveries: JobDeliveries) => Result,
 ): Result {
   const { ledger } = deliveries;
-  const before = ledger.factBytes;
+  const before = ledger.stateRecordBytes;
   const result = call(deliveries);
-  if (ledger.factBytes > before) quota?.charge(ledger.factBytes - before);
+  if (ledger.stateRecordBytes > before) quota?.charge(ledger.stateRecordBytes - before);
   return result;
 }
 

@@ -6,7 +6,7 @@
 import type { Offset } from '../../../common/base/units.ts';
 import { DEFAULT_PRIORITY } from '../../../common/protocol/apis/job-limits.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
-import type { Seed } from '../../../common/protocol/state/job-facts.ts';
+import type { Seed } from '../../../common/protocol/state/job-state-record.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { crc32c } from '../../../common/records/crc32c.ts';

@@ -7,8 +7,8 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
 import { ControlType, controlKey } from '../../../common/records/control.ts';
 import { COPIES_SEQUENCE, DELAYED_OFFSET_HEADER, DELIVER_AT_HEADER } from '../../../common/records/delivery-time.ts';
-import { factsIn } from '../../../common/records/fact-batch.ts';
 import { JOB_BACKOFF_HEADER, JOB_PRIORITY_HEADER } from '../../../common/records/job-headers.ts';
+import { jobStateIn } from '../../../common/records/job-state-batch.ts';
 import { buildMarker } from '../../../common/records/transaction-marker.ts';
 import { hashId } from './id-index.ts';
 import { JobQueries } from './job-queries.ts';
@@ -27,7 +27,7 @@ function stateOf({ ledger }: TestLedger) {
     ids: IDS.map((id) => table.rowWithId(hashId(id))?.offset),
     rows: [...table.rows(0)].map((row) => ({
       ...row,
-      details: DETAILS.map((each) => table.factWith(each, row.offset)),
+      details: DETAILS.map((each) => table.stateRecordWith(each, row.offset)),
     })),
   }));
   return { tables, schedules: [...ledger.schedules.save()].map(({ schedule }) => [schedule!.name, schedule!.lastMs]) };
@@ -127,7 +127,7 @@ describe('a new leader', () => {
       await live.settle(writing);
       const batches = live.batches();
       assert.deepEqual(
-        batches.slice(-3).map((each) => factsIn(each, 0)!.snapshotPart?.isLast),
+        batches.slice(-3).map((each) => jobStateIn(each, 0)!.snapshotPart?.isLast),
         [false, undefined, true],
       );
       await withLedger({}, async (copy) => {

@@ -10,13 +10,13 @@ import { IoBatch } from '../../../common/base/scheduling/io-batch.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { type Seed, TableEvent } from '../../../common/protocol/state/job-facts.ts';
+import { type Seed, TableEvent } from '../../../common/protocol/state/job-state-record.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import { cancelledRanges, MAX_CANCELLED_RANGES } from './cancelled-jobs.ts';
-import { FactWriter } from './fact-writer.ts';
 import { findGroupStart, type GroupStart, type GroupStartDependencies } from './group-start.ts';
 import { JobReader } from './job-reader.ts';
+import { JobStateWriter } from './job-state-writer.ts';
 import type { LedgerParts } from './ledger-parts.ts';
 import type { JobTable, Ledger } from './ledger-types.ts';
 import { Replay } from './replay.ts';
@@ -39,7 +39,7 @@ export class JobLedger implements Ledger, LedgerParts {
   readonly source: Partition;
   readonly clock: Clock;
   readonly state: Tables;
-  readonly writer: FactWriter;
+  readonly writer: JobStateWriter;
   readonly schedules: Schedules;
   readonly snapshots = new Snapshots(this);
   /** Jobs that `addJobs` has appended but that some table has not yet indexed, keyed by ID and in offset order. */
@@ -65,10 +65,10 @@ export class JobLedger implements Ledger, LedgerParts {
     this.clock = dependencies.clock;
     this.#dependencies = dependencies;
     this.state = new Tables(source, this.#tableOwner(), dependencies);
-    this.writer = new FactWriter(source, this.clock, {
+    this.writer = new JobStateWriter(source, this.clock, {
       onAppended: (bytes) => {
         this.state.seenBytes += bytes;
-        this.snapshots.noteFact();
+        this.snapshots.noteStateRecord();
       },
       onFailed: (message) => this.close(message),
     });
@@ -109,10 +109,10 @@ export class JobLedger implements Ledger, LedgerParts {
       this.idsKnownAt = this.source.highWatermark;
       const replay = new Replay(this);
       const snapshot = await replay.run(this.idsKnownAt);
-      if (replay.lastFactOffset >= 0) await this.#takeShareProgress(replay.lastFactOffset);
+      if (replay.lastStateRecordOffset >= 0) await this.#takeShareProgress(replay.lastStateRecordOffset);
       if (this.isClosed) return;
       if (snapshot !== undefined) void this.snapshots.adopt(snapshot);
-      this.snapshots.noteFact();
+      this.snapshots.noteStateRecord();
       this.isLoaded = true;
       this.schedules.run();
       void this.index();
@@ -124,15 +124,15 @@ export class JobLedger implements Ledger, LedgerParts {
   /**
    * Imports progress from the share state, in case a broker without queue support has led since the last state record.
    */
-  async #takeShareProgress(lastFactOffset: Offset): Promise<void> {
+  async #takeShareProgress(lastStateRecordOffset: Offset): Promise<void> {
     const { source, state, clock } = this;
-    const lastFactEpoch = source.log.epochs.epochOf(lastFactOffset);
-    if (source.state.leaderEpoch <= lastFactEpoch + 1) return;
+    const lastStateRecordEpoch = source.log.epochs.epochOf(lastStateRecordOffset);
+    if (source.state.leaderEpoch <= lastStateRecordEpoch + 1) return;
     const seeds = new Map<Table, Seed>();
     const searches = [...state.all.values()].map(async (table) => {
       const groupId = state.groupIdOf(table);
       if (groupId === null || table.startOffset >= source.highWatermark) return;
-      const search = { source, groupId, table, lastFactEpoch, nowMs: clock.wallMs() };
+      const search = { source, groupId, table, lastStateRecordEpoch, nowMs: clock.wallMs() };
       const seed = await findShareProgress(search, this.#dependencies.states);
       if (typeof seed === 'object') seeds.set(table, seed);
       else if (seed === 'unknown' && !this.isLoaded && !this.isClosed)
@@ -297,8 +297,8 @@ export class JobLedger implements Ledger, LedgerParts {
     for (const table of this.state.all.values()) yield [this.state.groupIdOf(table), table];
   }
 
-  get factBytes(): number {
-    return this.writer.factBytes;
+  get stateRecordBytes(): number {
+    return this.writer.stateRecordBytes;
   }
 
   committed(): Promise<ErrorCode> {

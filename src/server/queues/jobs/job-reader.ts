@@ -3,11 +3,11 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { type DescribedJob, JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { errorName } from '../../../common/protocol/error-codes.ts';
-import type { ChangeFact, JobFacts } from '../../../common/protocol/state/job-facts.ts';
+import type { ChangeEntry, JobStateRecord } from '../../../common/protocol/state/job-state-record.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { matchesChecksum } from '../../../common/records/bounds.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
-import { factsIn } from '../../../common/records/fact-batch.ts';
+import { jobStateIn } from '../../../common/records/job-state-batch.ts';
 import { openRecords } from '../../../common/records/reader.ts';
 import type { RecordCursor } from '../../../common/records/record-cursor.ts';
 import { loadBatches } from '../../replication/reads/load-batches.ts';
@@ -20,7 +20,7 @@ const MAX_BYTES_IN_TURN = 2 ** 20;
 export class JobReader {
   readonly #ledger: LedgerParts;
   #jobs: { readonly cursor: RecordCursor; readonly lastOffset: Offset } | undefined;
-  #facts: { readonly offset: Offset; readonly facts: JobFacts | undefined } | undefined;
+  #stateRecord: { readonly offset: Offset; readonly stateRecord: JobStateRecord | undefined } | undefined;
   #bytesInTurn = 0;
 
   constructor(ledger: LedgerParts) {
@@ -47,13 +47,13 @@ export class JobReader {
    */
   locateDetails(table: Table, offset: Offset): () => JobDetails | Promise<JobDetails> {
     this.#ledger.writer.writePending();
-    const factOffsets = DETAILS.map((detail) => table.factWith(detail, offset));
-    if (factOffsets.every((factOffset) => factOffset === 0)) return () => ({});
+    const stateRecordOffsets = DETAILS.map((detail) => table.stateRecordWith(detail, offset));
+    if (stateRecordOffsets.every((stateRecordOffset) => stateRecordOffset === 0)) return () => ({});
     return async () => {
       const details: JobDetails = {};
       for (const [at, detail] of DETAILS.entries()) {
-        if (factOffsets[at] === 0) continue;
-        const change = await this.#changeWith(detail, table, offset, factOffsets[at]!);
+        if (stateRecordOffsets[at] === 0) continue;
+        const change = await this.#changeWith(detail, table, offset, stateRecordOffsets[at]!);
         if (change !== undefined) Object.assign(details, { [detail]: change[detail] });
         // An empty result means that the result was not retained.
         else if (detail === 'result') details.result = Buffer.alloc(0);
@@ -64,15 +64,15 @@ export class JobReader {
 
   /** Like `locateDetails`, for the most recent failures. Each state record with a reason links to the previous one. */
   locateFailures(table: Table, offset: Offset, limit: number): () => Promise<DescribedJob['failures']> {
-    let factOffset = table.factWith('reason', offset);
+    let stateRecordOffset = table.stateRecordWith('reason', offset);
     return async () => {
       const failures: DescribedJob['failures'][number][] = [];
-      for (let left = limit; left > 0 && factOffset > 0; left--) {
-        const change = await this.#changeWith('reason', table, offset, factOffset);
+      for (let left = limit; left > 0 && stateRecordOffset > 0; left--) {
+        const change = await this.#changeWith('reason', table, offset, stateRecordOffset);
         if (change === undefined) break;
         const { state, attempts: attempt, reason, stack } = change;
         if (state !== JobState.cancelled) failures.unshift({ attempt: Math.max(1, attempt), reason: reason!, stack });
-        factOffset = change.earlierReason;
+        stateRecordOffset = change.earlierReason;
       }
       return failures;
     };
@@ -82,9 +82,9 @@ export class JobReader {
     detail: keyof JobDetails,
     table: Table,
     offset: Offset,
-    factOffset: Offset,
-  ): Promise<ChangeFact | undefined> {
-    const entries = (await this.#factsAt(factOffset))?.tables ?? [];
+    stateRecordOffset: Offset,
+  ): Promise<ChangeEntry | undefined> {
+    const entries = (await this.#stateRecordAt(stateRecordOffset))?.tables ?? [];
     // The table may have had a different group name when the record was written.
     const own = entries.filter(({ group }) => group === table.group);
     return (own.length > 0 ? own : entries)
@@ -94,12 +94,12 @@ export class JobReader {
       );
   }
 
-  async #factsAt(offset: Offset): Promise<JobFacts | undefined> {
-    if (this.#facts?.offset !== offset) {
+  async #stateRecordAt(offset: Offset): Promise<JobStateRecord | undefined> {
+    if (this.#stateRecord?.offset !== offset) {
       const bytes = await this.#batchWith(offset);
-      this.#facts = { offset, facts: bytes && factsIn(bytes, 0) };
+      this.#stateRecord = { offset, stateRecord: bytes && jobStateIn(bytes, 0) };
     }
-    return this.#facts.facts;
+    return this.#stateRecord.stateRecord;
   }
 
   async #batchWith(offset: Offset): Promise<Buffer | undefined> {

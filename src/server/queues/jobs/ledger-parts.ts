@@ -1,7 +1,7 @@
 import type { Clock } from '../../../common/base/clock.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import type { Partition } from '../../replication/partition.ts';
-import type { FactWriter } from './fact-writer.ts';
+import type { JobStateWriter } from './job-state-writer.ts';
 import type { Schedules } from './schedules.ts';
 import type { Tables } from './tables.ts';
 
@@ -10,7 +10,7 @@ export interface LedgerParts {
   readonly source: Partition;
   readonly clock: Clock;
   readonly state: Tables;
-  readonly writer: FactWriter;
+  readonly writer: JobStateWriter;
   readonly schedules: Schedules;
   readonly isClosed: boolean;
   /**

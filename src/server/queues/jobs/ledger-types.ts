@@ -79,7 +79,7 @@ export interface Ledger {
   /**
    * Grows synchronously by the approximate log size of each job or schedule change. Quotas are charged the increase.
    */
-  readonly factBytes: number;
+  readonly stateRecordBytes: number;
   /** Without `begins`, a group gets a new table only if it has share state. */
   table(groupId: string, options: { readonly begins: boolean }): Promise<JobTable | ErrorCode | undefined>;
   tables(): Iterable<readonly [groupId: string | null, JobTable]>;

@@ -4,11 +4,11 @@
  */
 import type { Offset } from '../../../common/base/units.ts';
 import type { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
-import { type JobFacts, TableEvent, type TableFact } from '../../../common/protocol/state/job-facts.ts';
+import { type JobStateRecord, type TableEntry, TableEvent } from '../../../common/protocol/state/job-state-record.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { holdsScheduledJobs } from '../../../common/records/delivery-time.ts';
-import { factsIn } from '../../../common/records/fact-batch.ts';
+import { jobStateIn } from '../../../common/records/job-state-batch.ts';
 import type { InflationBudget } from '../delay/inflation-budget.ts';
 import { visitBatches } from '../delay/visit-batches.ts';
 import type { LedgerParts } from './ledger-parts.ts';
@@ -17,7 +17,9 @@ import type { SnapshotSummary } from './snapshots.ts';
 import type { Table } from './table.ts';
 import { seedAt } from './tables.ts';
 
-type Step = { readonly offset: Offset; readonly facts: JobFacts } | { readonly times: readonly ScheduledTime[] };
+type Step =
+  | { readonly offset: Offset; readonly stateRecord: JobStateRecord }
+  | { readonly times: readonly ScheduledTime[] };
 
 interface Target extends Pick<LedgerParts, 'source' | 'state' | 'prepareRead'> {
   readonly writer: { snapshotOffset: Offset };
@@ -28,7 +30,7 @@ const FIRST_SEARCH_OFFSETS = 16;
 
 export class Replay {
   /** -1 if the log contains no job state records. */
-  lastFactOffset: Offset = -1;
+  lastStateRecordOffset: Offset = -1;
   readonly #ledger: Target;
   /** Steps that have been read but not yet applied. */
   readonly #steps: Step[] = [];
@@ -78,7 +80,7 @@ export class Replay {
         await this.#ledger.prepareRead(from);
         from = visitBatches(source, { from, upTo, skipsAborted: false }, (bytes, at) => {
           first = Math.min(first, batch.baseOffset(bytes, at));
-          found = factsIn(bytes, at)?.snapshotOffset ?? found;
+          found = jobStateIn(bytes, at)?.snapshotOffset ?? found;
           return true;
         });
       }
@@ -90,24 +92,25 @@ export class Replay {
   readonly #visit = (bytes: Buffer, at: number, budget: InflationBudget): boolean => {
     const { state, writer } = this.#ledger;
     const offset = batch.baseOffset(bytes, at);
-    const facts = factsIn(bytes, at);
-    if (facts !== undefined) this.lastFactOffset = offset;
-    if (facts?.snapshotPart === null) {
-      this.#steps.push({ offset, facts });
+    const stateRecord = jobStateIn(bytes, at);
+    if (stateRecord !== undefined) this.lastStateRecordOffset = offset;
+    if (stateRecord?.snapshotPart === null) {
+      this.#steps.push({ offset, stateRecord });
       state.seenBytes += batch.batchBytes(bytes, at);
-    } else if (facts?.snapshotPart.firstOffset === writer.snapshotOffset) {
-      this.#restore(facts.snapshotPart, batch.batchBytes(bytes, at));
+    } else if (stateRecord?.snapshotPart.firstOffset === writer.snapshotOffset) {
+      this.#restore(stateRecord.snapshotPart, batch.batchBytes(bytes, at));
     } else if (holdsScheduledJobs(bytes, at)) this.#steps.push({ times: scheduledTimesIn(bytes, at) });
     // Indexing here saves a second read, but this pass cannot tell which transactions were aborted.
-    if (facts === undefined && (this.#isInSnapshot || batch.isTransactional(batch.attributes(bytes, at)))) return true;
+    if (stateRecord === undefined && (this.#isInSnapshot || batch.isTransactional(batch.attributes(bytes, at))))
+      return true;
     for (const table of state.all.values()) {
       if (table.indexedTo !== offset) continue;
-      if (facts !== undefined || state.canIndex(table)) state.indexBatch(table, bytes, at, budget);
+      if (stateRecord !== undefined || state.canIndex(table)) state.indexBatch(table, bytes, at, budget);
     }
     return true;
   };
 
-  #restore({ items, isLast, retainFrom }: NonNullable<JobFacts['snapshotPart']>, bytes: number): void {
+  #restore({ items, isLast, retainFrom }: NonNullable<JobStateRecord['snapshotPart']>, bytes: number): void {
     const { state, schedules } = this.#ledger;
     for (const item of items) {
       if (item.table !== null) {
@@ -129,20 +132,20 @@ export class Replay {
       for (const time of step.times) schedules?.noteJob(time);
       return;
     }
-    for (const schedule of step.facts.schedules) schedules?.apply(schedule);
-    for (const fact of step.facts.tables) {
-      const { group, event } = fact;
+    for (const schedule of step.stateRecord.schedules) schedules?.apply(schedule);
+    for (const entry of step.stateRecord.tables) {
+      const { group, event } = entry;
       // A broker without queue support deleted the `begin` event. The state records of the remaining jobs are intact,
       // because they come after those jobs.
       if (event === TableEvent.changes && !state.all.has(group)) {
         state.applyEvent({ group, event: TableEvent.takeUnnamed, seed: seedAt(source.startOffset) });
       }
       const table = state.all.get(group);
-      if (table !== undefined && table.indexedTo < fact.indexedTo) {
-        await this.#index(table, source.highWatermark, Math.min(fact.indexedTo, step.offset));
+      if (table !== undefined && table.indexedTo < entry.indexedTo) {
+        await this.#index(table, source.highWatermark, Math.min(entry.indexedTo, step.offset));
       }
-      if (event === TableEvent.changes) applyChanges(table!, fact, step.offset);
-      else state.applyEvent(fact);
+      if (event === TableEvent.changes) applyChanges(table!, entry, step.offset);
+      else state.applyEvent(entry);
     }
   }
 
@@ -158,11 +161,11 @@ export class Replay {
   }
 }
 
-function applyChanges(table: Table, { changes, holder }: TableFact, factOffset: Offset): void {
+function applyChanges(table: Table, { changes, holder }: TableEntry, stateRecordOffset: Offset): void {
   for (const change of changes) {
     const { firstOffset, count, attempts, losses, timeMs } = change;
     const status = { state: change.state as JobState, attempts, losses, timeMs, holder: holder ?? undefined };
     for (let at = 0; at < count; at++) table.apply(firstOffset + at, status);
-    table.noteDetails(change, factOffset);
+    table.noteDetails(change, stateRecordOffset);
   }
 }

@@ -40,9 +40,9 @@ export async function retryJob(
   const found = queries.findRetriable(id, offset);
   if (found === undefined) return NOT_RETRIED;
   if (found.row.state === JobState.waiting) {
-    const before = ledger.factBytes;
+    const before = ledger.stateRecordBytes;
     found.table.makeDue(found.row, clock.wallMs());
-    return { count: 1, bytes: ledger.factBytes - before };
+    return { count: 1, bytes: ledger.stateRecordBytes - before };
   }
   const cursor = await new JobReader(ledger).record(offset);
   if (cursor === undefined) return DELETED;

@@ -4,7 +4,7 @@ import type * as Croner from 'croner';
 import { loadPackage } from '../../../common/base/process/load-package.ts';
 import type { Timestamp } from '../../../common/base/units.ts';
 import { MIN_EVERY_MS } from '../../../common/protocol/apis/job-limits.ts';
-import type { ScheduleFact } from '../../../common/protocol/state/job-facts.ts';
+import type { ScheduleEntry } from '../../../common/protocol/state/job-state-record.ts';
 import { countWhile } from '../../storage/segment/binary-search.ts';
 
 /** The first time after `afterMs`; Infinity if there is none. */
@@ -16,7 +16,7 @@ const MAX_CRON_LENGTH = 256;
 const DAY_MS = 86_400_000;
 
 /** Throws if the times are invalid. */
-export function timesOf({ cron, timeZone, everyMs }: Pick<ScheduleFact, 'cron' | 'timeZone' | 'everyMs'>): NextTime {
+export function timesOf({ cron, timeZone, everyMs }: Pick<ScheduleEntry, 'cron' | 'timeZone' | 'everyMs'>): NextTime {
   if (cron === null) {
     if (!Number.isSafeInteger(everyMs) || everyMs < MIN_EVERY_MS)
       throw new Error(`everyMs must be at least ${MIN_EVERY_MS}`);

@@ -11,7 +11,7 @@ import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import { MAX_JOB_ID_BYTES, MAX_SCHEDULE_BYTES, MAX_SCHEDULES } from '../../../common/protocol/apis/job-limits.ts';
 import { errorName } from '../../../common/protocol/error-codes.ts';
-import type { ScheduleFact, ScheduleOwner, SnapshotItem } from '../../../common/protocol/state/job-facts.ts';
+import type { ScheduleEntry, ScheduleOwner, SnapshotItem } from '../../../common/protocol/state/job-state-record.ts';
 import { BatchWriter, buildBatch } from '../../../common/records/builder.ts';
 import { DELIVER_AT_HEADER, SCHEDULED_SEQUENCE } from '../../../common/records/delivery-time.ts';
 import {
@@ -24,12 +24,12 @@ import { openRecords, readRecords } from '../../../common/records/reader.ts';
 import { ALL_REPLICAS } from '../../replication/leader/acknowledgements.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ByteQuota } from '../byte-quota.ts';
-import type { FactWriter } from './fact-writer.ts';
+import type { JobStateWriter } from './job-state-writer.ts';
 import { latestTime, type NextTime, skipMissed, timesOf } from './schedule-times.ts';
 import type { Tables } from './tables.ts';
 
 export type ScheduledTime = NonNullable<JobHeaders['scheduled']> & { readonly offset: Offset };
-export type Declaration = Omit<ScheduleFact, 'lastMs' | 'lastOffset'>;
+export type Declaration = Omit<ScheduleEntry, 'lastMs' | 'lastOffset'>;
 
 export interface SchedulesDependencies {
   readonly logger?: Logger;
@@ -47,7 +47,7 @@ export interface Hindrance {
   readonly message: string;
 }
 
-interface Schedule extends ScheduleFact {
+interface Schedule extends ScheduleEntry {
   /** Shared by all schedules with the same owner, so that they are throttled together like a single producer. */
   readonly user: ScheduleUser | undefined;
   /** The schedule was due, but its owner's permissions or quota prevented it from adding the job. */
@@ -70,14 +70,14 @@ export class Schedules {
   problem: string | undefined;
   readonly #source: Partition;
   readonly #clock: Clock;
-  readonly #writer: FactWriter;
+  readonly #writer: JobStateWriter;
   readonly #tables: Tables;
   readonly #dependencies: SchedulesDependencies;
   readonly #byName = new Map<string, Schedule>();
   #timer: Timer | undefined;
 
   constructor(
-    { source, clock, writer, state }: { source: Partition; clock: Clock; writer: FactWriter; state: Tables },
+    { source, clock, writer, state }: { source: Partition; clock: Clock; writer: JobStateWriter; state: Tables },
     dependencies: SchedulesDependencies,
   ) {
     this.#tables = state;
@@ -133,9 +133,9 @@ export class Schedules {
     return known !== undefined;
   }
 
-  #store(fact: ScheduleFact): void {
-    this.apply(fact);
-    this.#writer.append({ schedules: [fact] });
+  #store(entry: ScheduleEntry): void {
+    this.apply(entry);
+    this.#writer.append({ schedules: [entry] });
     this.run();
   }
 
@@ -175,11 +175,11 @@ export class Schedules {
     return skips ? { cause: 'quota', message: `${principal} exceeds its producer_byte_rate quota` } : undefined;
   }
 
-  apply(fact: ScheduleFact): void {
-    if (fact.record === null) this.#byName.delete(fact.name);
+  apply(entry: ScheduleEntry): void {
+    if (entry.record === null) this.#byName.delete(entry.name);
     else {
-      const [user, isHeldBack] = [this.#userOf(fact.owner), this.#byName.get(fact.name)?.isHeldBack];
-      this.#byName.set(fact.name, { ...fact, record: Buffer.from(fact.record), user, isHeldBack });
+      const [user, isHeldBack] = [this.#userOf(entry.owner), this.#byName.get(entry.name)?.isHeldBack];
+      this.#byName.set(entry.name, { ...entry, record: Buffer.from(entry.record), user, isHeldBack });
     }
   }
 

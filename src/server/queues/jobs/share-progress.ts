@@ -1,6 +1,6 @@
 /** Finds the progress that a group made under a leader without queue support, which writes only share state. */
 import type { LeaderEpoch } from '../../../common/base/units.ts';
-import type { Seed } from '../../../common/protocol/state/job-facts.ts';
+import type { Seed } from '../../../common/protocol/state/job-state-record.ts';
 import type { ShareStateStore, StateBatch, StoredShareState } from '../../coordinator/share/share-state-store.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { RecordState } from '../group-partition/record-ranges.ts';
@@ -17,7 +17,7 @@ interface Search {
   readonly source: Partition;
   readonly groupId: string;
   readonly table: Table;
-  readonly lastFactEpoch: LeaderEpoch;
+  readonly lastStateRecordEpoch: LeaderEpoch;
   readonly nowMs: number;
 }
 
@@ -26,7 +26,7 @@ interface Search {
  * side effects.
  */
 export async function findShareProgress(
-  { source, groupId, table, lastFactEpoch, nowMs }: Search,
+  { source, groupId, table, lastStateRecordEpoch, nowMs }: Search,
   states: Pick<ShareStateStore, 'read' | 'readSummary'>,
 ): Promise<Seed | 'unknown' | undefined> {
   const key = { groupId, topicId: source.topicId, partition: source.partition };
@@ -35,7 +35,7 @@ export async function findShareProgress(
   // Reinitialized state has epoch 0, so its offsets may refer to records that the log has since lost.
   if (summary.leaderEpoch === 0 && summary.startOffset > Math.max(table.startOffset, table.seed.startOffset))
     return 'unknown';
-  if (summary.leaderEpoch <= lastFactEpoch) return undefined;
+  if (summary.leaderEpoch <= lastStateRecordEpoch) return undefined;
   // Reading with this leader's epoch would overwrite the stored epoch, hiding from the next leader who wrote the state.
   const stored = await states.read(key, summary.leaderEpoch);
   if (!stored.ok || stored.stateEpoch !== summary.stateEpoch) return 'unknown';

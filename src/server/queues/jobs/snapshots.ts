@@ -4,9 +4,9 @@
 
 import type { Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import type { SnapshotItem } from '../../../common/protocol/state/job-facts.ts';
+import type { SnapshotItem } from '../../../common/protocol/state/job-state-record.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
-import { FULL_BATCH_BYTES } from './fact-writer.ts';
+import { FULL_BATCH_BYTES } from './job-state-writer.ts';
 import type { LedgerParts } from './ledger-parts.ts';
 
 export interface SnapshotSummary {
@@ -19,7 +19,7 @@ export const JOBS_HOLD = 'jobs';
 const MIN_GROWTH_BYTES = 16 * 2 ** 20;
 const GROWTH_PER_SNAPSHOT_BYTE = 2;
 /** Bounds a new leader's backward search for a job state record, which points to the snapshot. */
-const MAX_BYTES_WITHOUT_FACT = 2 ** 20;
+const MAX_BYTES_WITHOUT_STATE_RECORD = 2 ** 20;
 /** Rate-limits snapshots that are written only to unblock retention. */
 const RELEASE_BYTES_PER_MS = 100;
 const ITEM_BYTES = 100;
@@ -31,7 +31,7 @@ export class Snapshots {
   #last: SnapshotSummary = { bytes: 0, retainFrom: 0 };
   #heldFrom: Offset = 0;
   #seenAtSnapshot = 0;
-  #seenAtFact = 0;
+  #seenAtStateRecord = 0;
   #nextReleaseMs = 0;
   #writing: Promise<ErrorCode> | undefined;
 
@@ -67,8 +67,8 @@ export class Snapshots {
     source.log.maintenance.retainFrom(JOBS_HOLD, this.#heldFrom);
   }
 
-  noteFact(): void {
-    this.#seenAtFact = this.#ledger.state.seenBytes;
+  noteStateRecord(): void {
+    this.#seenAtStateRecord = this.#ledger.state.seenBytes;
   }
 
   writeIfGrown(): void {
@@ -77,7 +77,7 @@ export class Snapshots {
     const limitBytes = Math.max(MIN_GROWTH_BYTES, GROWTH_PER_SNAPSHOT_BYTE * this.#last.bytes);
     const isDeleted = writer.snapshotOffset >= 0 && writer.snapshotOffset < source.startOffset;
     if (isDeleted || state.seenBytes - this.#seenAtSnapshot >= limitBytes) void this.write();
-    else if (writer.snapshotOffset >= 0 && state.seenBytes - this.#seenAtFact >= MAX_BYTES_WITHOUT_FACT)
+    else if (writer.snapshotOffset >= 0 && state.seenBytes - this.#seenAtStateRecord >= MAX_BYTES_WITHOUT_STATE_RECORD)
       writer.append({});
   }
 
@@ -145,7 +145,7 @@ export class Snapshots {
     const firstOffset = source.log.nextOffset;
     const retainFrom = Math.min(firstOffset, state.lowest('startOffset'), state.lowest('resultsFrom'));
     const { parts, bytes } = inParts([...state.all.values(), schedules].flatMap((each) => [...each.save()]));
-    this.#seenAtSnapshot = this.#seenAtFact = state.seenBytes;
+    this.#seenAtSnapshot = this.#seenAtStateRecord = state.seenBytes;
     for (;;) {
       const items = parts.shift()!;
       const isLast = parts.length === 0;

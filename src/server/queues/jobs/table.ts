@@ -2,7 +2,7 @@
 import { Fifo } from '../../../common/base/collections/fifo.ts';
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
-import type { ChangeFact, Seed, SnapshotItem } from '../../../common/protocol/state/job-facts.ts';
+import type { ChangeEntry, Seed, SnapshotItem } from '../../../common/protocol/state/job-state-record.ts';
 import type { JobHeaders } from '../../../common/records/job-headers.ts';
 import type { QueueConfig } from '../../storage/log/log-config.ts';
 import { hashId, type IdHash, IdIndex } from './id-index.ts';
@@ -189,14 +189,14 @@ export class Table implements JobTable {
   }
 
   /** The offset of the state record that holds the detail, or 0 if there is none. */
-  factWith(detail: keyof JobDetails, offset: Offset): Offset {
+  stateRecordWith(detail: keyof JobDetails, offset: Offset): Offset {
     return this.#rows.seek(offset) ? this.#rows.get(Column[detail]) : 0;
   }
 
-  noteDetails(change: ChangeFact, factOffset: Offset): void {
+  noteDetails(change: ChangeEntry, stateRecordOffset: Offset): void {
     for (const detail of DETAILS) {
       for (let at = 0; change[detail] !== null && at < change.count; at++) {
-        if (this.#rows.seek(change.firstOffset + at)) this.#rows.set(Column[detail], factOffset);
+        if (this.#rows.seek(change.firstOffset + at)) this.#rows.set(Column[detail], stateRecordOffset);
       }
     }
   }

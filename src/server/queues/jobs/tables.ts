@@ -1,7 +1,7 @@
 /** Creates, drops and indexes the job tables of one partition. Normal operation and replay use the same steps. */
 import type { Clock } from '../../../common/base/clock.ts';
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
-import { type Seed, TableEvent, type TableFact } from '../../../common/protocol/state/job-facts.ts';
+import { type Seed, type TableEntry, TableEvent } from '../../../common/protocol/state/job-state-record.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
@@ -86,7 +86,7 @@ export class Tables {
     return table;
   }
 
-  applyEvent({ group, event, seed }: Pick<TableFact, 'group' | 'event' | 'seed'>): void {
+  applyEvent({ group, event, seed }: Pick<TableEntry, 'group' | 'event' | 'seed'>): void {
     const table = this.all.get(group);
     const unnamed = this.all.get(null);
     if (event === TableEvent.forget) {

@@ -149,9 +149,9 @@ async function act(call: Call): Promise<Result> {
 
 /** Charges the job state records that `change` writes to the produce quota, because a small request can write many. */
 function charged<Outcome>(call: Call, change: () => Outcome): Outcome {
-  const before = call.ledger.factBytes;
+  const before = call.ledger.stateRecordBytes;
   const outcome = change();
-  charge(call, call.ledger.factBytes - before);
+  charge(call, call.ledger.stateRecordBytes - before);
   return outcome;
 }
 

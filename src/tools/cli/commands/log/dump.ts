@@ -12,7 +12,7 @@ import * as batch from '../../../../common/records/batch.ts';
 import { matchesChecksum } from '../../../../common/records/bounds.ts';
 import { codecName } from '../../../../common/records/compression/codecs.ts';
 import { ControlType, controlTypeOf, coordinatorEpochOf } from '../../../../common/records/control.ts';
-import { decodeFacts } from '../../../../common/records/fact-batch.ts';
+import { decodeJobState } from '../../../../common/records/job-state-batch.ts';
 import { type RecordView, readRecords } from '../../../../common/records/reader.ts';
 import { shownValue } from '../../../../server/config/hidden-values.ts';
 import { decodeRecord, type MetadataRecord, opaqueRecordName } from '../../../../server/metadata/records.ts';
@@ -198,15 +198,15 @@ function withoutSecrets(record: MetadataRecord): object {
 function controlFields(record: RecordView): Readonly<Record<string, unknown>> {
   const type = controlTypeOf(record.key);
   const kind = Object.entries(ControlType).find(([, code]) => code === type)?.[0] ?? type;
-  if (type === ControlType.JOB_FACTS) return { kind, facts: factsText(record.value ?? Buffer.alloc(0)) };
+  if (type === ControlType.JOB_FACTS) return { kind, facts: jobStateText(record.value ?? Buffer.alloc(0)) };
   if (type !== ControlType.COMMIT && type !== ControlType.ABORT) return { kind };
   return { kind, coordinatorEpoch: coordinatorEpochOf(record.value) };
 }
 
 /** Formats job state records, omitting results, embedded records and snapshot rows. */
-function factsText(value: Buffer): string {
+function jobStateText(value: Buffer): string {
   const hidden = ['progress', 'result', 'record', 'items'];
-  return JSON.stringify(decodeFacts(value), (name, field) =>
+  return JSON.stringify(decodeJobState(value), (name, field) =>
     hidden.includes(name) ? undefined : (field ?? undefined),
   );
 }

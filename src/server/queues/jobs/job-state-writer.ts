@@ -1,25 +1,25 @@
-/** Appends the job state records ("facts") of one I/O batch as a single record batch, and reports when they commit. */
+/** Appends the job state records of one I/O batch as a single record batch, and reports when they commit. */
 import type { Clock } from '../../../common/base/clock.ts';
 import { IoBatch } from '../../../common/base/scheduling/io-batch.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { type ChangeFact, TableEvent, type TableFact } from '../../../common/protocol/state/job-facts.ts';
-import { buildFactBatch, type NewFacts } from '../../../common/records/fact-batch.ts';
+import { type ChangeEntry, type TableEntry, TableEvent } from '../../../common/protocol/state/job-state-record.ts';
+import { buildJobStateBatch, type NewJobStateRecord } from '../../../common/records/job-state-batch.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Holder, JobChange } from './ledger-types.ts';
 import type { Table } from './table.ts';
 
-export interface FactListener {
+export interface JobStateListener {
   /** Not called for snapshots. */
   onAppended(bytes: number): void;
   /** Called when an append fails, which leaves the in-memory state ahead of the log. */
   onFailed(message: string): void;
 }
 
-interface Entry extends TableFact {
+interface Entry extends TableEntry {
   readonly table: Table;
-  readonly changes: ChangeFact[];
+  readonly changes: ChangeEntry[];
 }
 
 /** A batch is closed after the change or page that takes it past this size. */
@@ -31,24 +31,24 @@ const LEADER_ONLY = 1;
 const COMMITTED = Promise.resolve(ErrorCode.NONE);
 const CLOSED = Promise.resolve(ErrorCode.NOT_LEADER_OR_FOLLOWER);
 
-export class FactWriter {
+export class JobStateWriter {
   /** The offset of the first part of the latest complete snapshot. */
   snapshotOffset: Offset = -1;
   /** The total size of all job and schedule changes so far, including pending ones. Job change sizes are estimates. */
-  factBytes = 0;
+  stateRecordBytes = 0;
   readonly #source: Partition;
   readonly #ioBatch: IoBatch;
-  readonly #listener: FactListener;
+  readonly #listener: JobStateListener;
   #pending: { readonly entries: Entry[]; bytes: number }[] = [];
   /** While the log is empty, table events are deferred until the next write, so that the first job gets offset 0. */
-  #deferred: TableFact[] = [];
+  #deferred: TableEntry[] = [];
   #pendingCommit: Promise<ErrorCode> | undefined;
   #settlePending: ((errorCode: ErrorCode) => void) | undefined;
   readonly #waits = new Set<(errorCode: ErrorCode) => void>();
   #flushing: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(source: Partition, clock: Clock, listener: FactListener) {
+  constructor(source: Partition, clock: Clock, listener: JobStateListener) {
     this.#source = source;
     this.#ioBatch = IoBatch.of(clock);
     this.#listener = listener;
@@ -62,7 +62,7 @@ export class FactWriter {
     // Copy these buffers, because they may be views into a request.
     const progress = change.progress === undefined ? null : Buffer.from(change.progress);
     const result = change.result === undefined ? null : Buffer.from(change.result);
-    const earlierReason = reason === null ? 0 : table.factWith('reason', offset);
+    const earlierReason = reason === null ? 0 : table.stateRecordWith('reason', offset);
     const next = {
       firstOffset: offset,
       count: 1,
@@ -91,7 +91,7 @@ export class FactWriter {
 
   #addPendingBytes(bytes: number): void {
     this.#pending.at(-1)!.bytes += bytes;
-    this.factBytes += bytes;
+    this.stateRecordBytes += bytes;
   }
 
   #entryFor(table: Table, holder: Holder | undefined): Entry {
@@ -100,7 +100,7 @@ export class FactWriter {
     if (open === undefined || open.bytes >= FULL_BATCH_BYTES) {
       open = { entries: [], bytes: 0 };
       this.#pending.push(open);
-      this.factBytes += EMPTY_BATCH_BYTES;
+      this.stateRecordBytes += EMPTY_BATCH_BYTES;
     }
     let entry = open.entries.at(-1);
     if (entry?.table !== table || (holder !== undefined && !isSameHolder(entry.holder ?? holder, holder))) {
@@ -114,7 +114,7 @@ export class FactWriter {
     return entry;
   }
 
-  addEvent(event: TableFact): void {
+  addEvent(event: TableEntry): void {
     if (this.#source.log.nextOffset > 0) this.append({ tables: [event] });
     else {
       this.#deferred = this.#deferred.filter(({ group }) => group !== event.group);
@@ -142,16 +142,16 @@ export class FactWriter {
   }
 
   /** Appends immediately, after any pending changes. */
-  append(facts: Partial<NewFacts>): void {
+  append(stateRecord: Partial<NewJobStateRecord>): void {
     this.writePending();
-    this.#append(facts);
+    this.#append(stateRecord);
   }
 
-  #append({ tables: own = [], schedules = [], snapshotPart = null }: Partial<NewFacts>): void {
+  #append({ tables: own = [], schedules = [], snapshotPart = null }: Partial<NewJobStateRecord>): void {
     if (this.#isClosed) return;
     const tables = this.#deferred.length === 0 ? own : [...this.#deferred.splice(0), ...own];
     const { snapshotOffset } = this;
-    const bytes = buildFactBatch({ snapshotOffset, tables, schedules, snapshotPart }, this.#ioBatch.wallMs());
+    const bytes = buildJobStateBatch({ snapshotOffset, tables, schedules, snapshotPart }, this.#ioBatch.wallMs());
     const outcome = this.#source.append(bytes, { origin: 'coordinator' }, LEADER_ONLY);
     if (!outcome.ok) {
       this.#listener.onFailed(outcome.message);
@@ -159,7 +159,7 @@ export class FactWriter {
     }
     // A failed flush takes the log offline, which closes the ledger.
     outcome.durable?.catch(() => undefined);
-    if (schedules.length > 0) this.factBytes += bytes.length;
+    if (schedules.length > 0) this.stateRecordBytes += bytes.length;
     if (snapshotPart === null) this.#listener.onAppended(bytes.length);
     // Flush table events. If a power failure lost a `begin` event, the group would restart from share state that is
     // ahead of the log.
@@ -222,7 +222,7 @@ export class FactWriter {
   }
 }
 
-function continues(last: ChangeFact, next: ChangeFact): boolean {
+function continues(last: ChangeEntry, next: ChangeEntry): boolean {
   return (
     last.firstOffset + last.count === next.firstOffset &&
     last.state === next.state &&

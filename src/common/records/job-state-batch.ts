@@ -2,22 +2,22 @@
 import type { Timestamp } from '../base/units.ts';
 import { decodeWhole, encodeWith, joinParts, MalformedMessage, writeMessage } from '../protocol/codec.ts';
 import type { Encodable } from '../protocol/schema.ts';
-import { type JobFacts, jobFacts } from '../protocol/state/job-facts.ts';
+import { type JobStateRecord, jobStateRecord } from '../protocol/state/job-state-record.ts';
 import * as batch from './batch.ts';
 import { buildBatch } from './builder.ts';
 import { ControlType, controlKey, controlTypeAt } from './control.ts';
 import { CorruptRecords } from './corrupt-records.ts';
 import { openRecords } from './reader.ts';
 
-export type NewFacts = Encodable<typeof jobFacts>;
+export type NewJobStateRecord = Encodable<typeof jobStateRecord>;
 
 const VERSION = 0;
 const KEY = controlKey(ControlType.JOB_FACTS);
 
-export function buildFactBatch(facts: NewFacts, timestamp: Timestamp): Buffer {
+export function buildJobStateBatch(stateRecord: NewJobStateRecord, timestamp: Timestamp): Buffer {
   const parts = encodeWith(false, (writer) => {
     writer.int16(VERSION);
-    writeMessage(writer, jobFacts, VERSION, facts);
+    writeMessage(writer, jobStateRecord, VERSION, stateRecord);
   });
   return buildBatch({ control: true, records: [{ key: KEY, value: joinParts(parts), timestamp }] });
 }
@@ -26,19 +26,19 @@ export function buildFactBatch(facts: NewFacts, timestamp: Timestamp): Buffer {
  * Returns undefined for other batches. The result holds no reference to `bytes`. Throws if the job state cannot be
  * decoded.
  */
-export function factsIn(bytes: Buffer, at: number): JobFacts | undefined {
+export function jobStateIn(bytes: Buffer, at: number): JobStateRecord | undefined {
   if (!batch.isControl(batch.attributes(bytes, at))) return undefined;
   const cursor = openRecords(bytes, at);
   if (!cursor.next()) return undefined;
   if (controlTypeAt(cursor.bytes, cursor.keyAt, cursor.keyLength) !== ControlType.JOB_FACTS) return undefined;
-  return decodeFacts(Buffer.from(cursor.view(cursor.valueAt, cursor.valueLength) ?? []));
+  return decodeJobState(Buffer.from(cursor.view(cursor.valueAt, cursor.valueLength) ?? []));
 }
 
-export function decodeFacts(value: Buffer): JobFacts {
+export function decodeJobState(value: Buffer): JobStateRecord {
   const version = value.length < 2 ? -1 : value.readInt16BE(0);
   if (version !== VERSION) throw new CorruptRecords(`a job state record has unknown version ${version}`);
   try {
-    return decodeWhole(jobFacts, VERSION, value, 2);
+    return decodeWhole(jobStateRecord, VERSION, value, 2);
   } catch (error) {
     throw error instanceof MalformedMessage ? new CorruptRecords(error.message, { cause: error }) : error;
   }

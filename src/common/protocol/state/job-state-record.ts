@@ -1,4 +1,4 @@
-/** The value of a job state (fact) batch in a queue's log, after its version. See docs/internals/job-ledger.md. */
+/** The value of a job state batch in a queue's log, after its version. See docs/internals/job-ledger.md. */
 import { STATE_BATCH } from '../apis/state-batch.ts';
 import { array, bool, bytes, type Decoded, int8, int16, int32, int64, message, string, struct } from '../schema.ts';
 
@@ -43,7 +43,7 @@ const SCHEDULE = {
 
 export const TableEvent = { changes: 0, begin: 1, takeUnnamed: 2, reset: 3, forget: 4, catchUp: 5 } as const;
 
-export const jobFacts = message('JobFacts', '0', '0+', {
+export const jobStateRecord = message('JobFacts', '0', '0+', {
   /** The first part of the latest complete snapshot, or -1. */
   snapshotOffset: int64('0+'),
   tables: array('0+', {
@@ -100,10 +100,10 @@ export const jobFacts = message('JobFacts', '0', '0+', {
   ),
 });
 
-export type JobFacts = Decoded<typeof jobFacts>;
-export type TableFact = JobFacts['tables'][number];
-export type ChangeFact = TableFact['changes'][number];
-export type Seed = NonNullable<TableFact['seed']>;
-export type ScheduleFact = JobFacts['schedules'][number];
-export type ScheduleOwner = NonNullable<ScheduleFact['owner']>;
-export type SnapshotItem = Partial<NonNullable<JobFacts['snapshotPart']>['items'][number]>;
+export type JobStateRecord = Decoded<typeof jobStateRecord>;
+export type TableEntry = JobStateRecord['tables'][number];
+export type ChangeEntry = TableEntry['changes'][number];
+export type Seed = NonNullable<TableEntry['seed']>;
+export type ScheduleEntry = JobStateRecord['schedules'][number];
+export type ScheduleOwner = NonNullable<ScheduleEntry['owner']>;
+export type SnapshotItem = Partial<NonNullable<JobStateRecord['snapshotPart']>['items'][number]>;
