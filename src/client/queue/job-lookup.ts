@@ -20,7 +20,7 @@ import { between } from '../share/limits.ts';
 import { uidOf } from './job.ts';
 import type { JobInfo, JobPage, JobStateName, ListJobsOptions } from './queue.ts';
 import type { JobsRequest, QueueLeaders } from './queue-leaders.ts';
-import { markLetterAsSent } from './retried-letters.ts';
+import { markDeadLetterAsSent } from './retried-dead-letters.ts';
 
 export interface FoundJob extends DescribedJob {
   readonly partition: number;
@@ -94,7 +94,7 @@ export async function retryJob(
   const { cluster, topic, groupId: group } = leaders;
   const { partition, offset, timeMs: diedMs } = job;
   if (stateOf(job) === 'dead')
-    await markLetterAsSent(cluster, { id, topic, group, partition, offset, diedMs }, onUnmarked);
+    await markDeadLetterAsSent(cluster, { id, topic, group, partition, offset, diedMs }, onUnmarked);
   return true;
 }
 

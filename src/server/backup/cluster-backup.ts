@@ -89,10 +89,12 @@ export class ClusterBackup {
       for (const start of await offsetsAt(job, added, 'earliest')) this.#addPartition(start, readAt);
       // Reread dead-letter topics and then schemas, so that every dead job has its dead-letter record and every record
       // has its schema.
-      const letters = all.filter(({ topic }) => isOn(this.#topics.get(topic)!, 'errors.deadletterqueue.group.enable'));
+      const deadLetters = all.filter(({ topic }) =>
+        isOn(this.#topics.get(topic)!, 'errors.deadletterqueue.group.enable'),
+      );
       const schemas = all.filter(({ topic }) => topic === SCHEMAS_TOPIC);
       const ends: FoundOffset[][] = [];
-      for (const some of [all, letters, schemas]) ends.push(await offsetsAt(job, some, 'latest'));
+      for (const some of [all, deadLetters, schemas]) ends.push(await offsetsAt(job, some, 'latest'));
       return { readAt, offsets: new Map(ends.flat().map((end) => [nameOf(end), end])) };
     });
   }

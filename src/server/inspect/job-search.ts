@@ -21,7 +21,7 @@ import { JOB_NAME_HEADER, JOB_PRIORITY_HEADER } from '../../common/records/job-h
 import type { RecordHeader } from '../../common/records/reader.ts';
 import { jobNotFound, requireQueue } from './jobs.ts';
 
-type Letter = FoundLetter['letter'];
+type JobDeadLetter = FoundLetter['letter'];
 
 export interface NamedQueue {
   readonly cluster: Cluster;
@@ -35,7 +35,7 @@ export interface StoredJob extends JobInfo<Buffer, unknown> {
   /**
    * Set only for a dead job that its leader no longer tracks under this ID, or whose record the leader no longer has.
    */
-  readonly letter?: Letter;
+  readonly letter?: JobDeadLetter;
 }
 
 export interface JobChange {
@@ -48,7 +48,7 @@ export interface JobChange {
 
 const MAX_CHANGED_JOBS = 100;
 
-const NO_LETTERS = /^(INVALID_CONFIG|UNKNOWN_TOPIC_OR_PARTITION|GROUP_ID_NOT_FOUND)$|_AUTHORIZATION_FAILED$/;
+const NO_DEAD_LETTERS = /^(INVALID_CONFIG|UNKNOWN_TOPIC_OR_PARTITION|GROUP_ID_NOT_FOUND)$|_AUTHORIZATION_FAILED$/;
 const WITH_HEADERS: HeaderDeserializer<{ bytes: Buffer; headers: readonly RecordHeader[] }> = {
   deserialize: (bytes) => ({ bytes, headers: [] }),
   deserializeWithHeaders: (bytes, headers) => ({ bytes, headers }),
@@ -115,9 +115,10 @@ export async function findJobs(
     .filter(([id, job]) => positionOf(job) !== (wantedAt(id) ?? positionOf(job)))
     .map(([id]) => id);
   const missing = ids.filter((id) => lacksRecord(jobs.get(id)));
-  const isWanted = ({ jobId, source, isHandled }: Letter) => !isHandled && positionOf(source) === wantedAt(jobId);
-  const exact = await lettersOf(queue, [...others, ...missing.filter(wantedAt)], isWanted);
-  const newest = await lettersOf(
+  const isWanted = ({ jobId, source, isHandled }: JobDeadLetter) =>
+    !isHandled && positionOf(source) === wantedAt(jobId);
+  const exact = await deadLettersOf(queue, [...others, ...missing.filter(wantedAt)], isWanted);
+  const newest = await deadLettersOf(
     queue,
     missing.filter((id) => !exact.has(id)),
     () => true,
@@ -126,26 +127,26 @@ export async function findJobs(
     const known = jobs.get(id);
     // For the same job, the leader has a more complete attempt history than the dead letter.
     const isSame = known !== undefined && positionOf(known) === positionOf(found.letter.source);
-    jobs.set(id, { ...jobOfLetter(found), ...(isSame && { attempts: known.attempts, failures: known.failures }) });
+    jobs.set(id, { ...jobOfDeadLetter(found), ...(isSame && { attempts: known.attempts, failures: known.failures }) });
   }
   if (noQueue !== undefined && jobs.size === 0) throw noQueue;
   return jobs;
 }
 
-async function lettersOf(
+async function deadLettersOf(
   { cluster, topic, group }: NamedQueue,
   ids: readonly string[],
-  isWanted: (letter: Letter) => boolean,
+  isWanted: (deadLetter: JobDeadLetter) => boolean,
 ): Promise<ReadonlyMap<string, FoundLetter>> {
   if (ids.length === 0) return new Map();
   try {
     return await findDeadLetters(cluster, group, {
       ids,
-      where: (letter) => letter.source.topic === topic && isWanted(letter),
+      where: (deadLetter) => deadLetter.source.topic === topic && isWanted(deadLetter),
     });
   } catch (error) {
     // The group may have no dead letters, or the user may lack permission to read them.
-    if (error instanceof SluiceError && NO_LETTERS.test(error.code)) return new Map();
+    if (error instanceof SluiceError && NO_DEAD_LETTERS.test(error.code)) return new Map();
     throw error;
   }
 }
@@ -248,7 +249,7 @@ function toStored({ value, ...job }: JobInfo<ReturnType<typeof WITH_HEADERS.dese
   return { ...job, value: value?.bytes, headers: value?.headers ?? [] };
 }
 
-function jobOfLetter({ letter, value, headers }: FoundLetter): StoredJob {
+function jobOfDeadLetter({ letter, value, headers }: FoundLetter): StoredJob {
   const header = (name: string) => headers.findLast(({ key }) => key === name)?.value?.toString();
   const attempts = letter.deliveryCount ?? 0;
   return {

@@ -141,7 +141,7 @@ function formatOpenPage({ first, last, timestamp }: OpenPage): string {
 }
 
 function parseOpenPage(metadata: string): OpenPage | undefined {
-  const text = OPEN_PAGE.exec(metadata)?.[1]?.replace(/\w/g, (letter) => String(DIGITS.indexOf(letter)));
+  const text = OPEN_PAGE.exec(metadata)?.[1]?.replace(/\w/g, (deadLetter) => String(DIGITS.indexOf(deadLetter)));
   if (text === undefined) return undefined;
   const [first, last, timestamp] = text.split(' ').map(Number);
   return { first: first!, last: last!, timestamp: timestamp! };

@@ -56,7 +56,7 @@ export interface RedriveResult {
   readonly otherQueues?: readonly string[];
 }
 
-interface FoundLetter {
+interface FoundDeadLetter {
   readonly record: RecordView;
   readonly letter: DeadLetter;
 }
@@ -210,7 +210,7 @@ class Redrive {
     const { group, signal } = this.#request;
     const written = new WrittenRecords(this.#cluster, openPage.timestamp, signal);
     const sent: Offset[] = [];
-    const visit = async (record: RecordView, found: FoundLetter): Promise<void> => {
+    const visit = async (record: RecordView, found: FoundDeadLetter): Promise<void> => {
       if (!(await written.take(found.letter, record))) return;
       sent.push(found.record.offset);
       this.#remember(found);
@@ -218,8 +218,9 @@ class Redrive {
     const [from, before] = [Math.max(bounds.start, openPage.first), Math.min(bounds.end, openPage.last + 1)];
     try {
       for await (const page of from < before ? pagesOf(this.#read(bounds, from, before)) : []) {
-        const letters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownLetter(record)));
-        for (const ofSource of this.#bySource(letters, new Map())) await this.#visitRecords(ofSource, new Map(), visit);
+        const deadLetters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownDeadLetter(record)));
+        for (const ofSource of this.#bySource(deadLetters, new Map()))
+          await this.#visitRecords(ofSource, new Map(), visit);
       }
     } catch (error) {
       if (!(error instanceof SluiceError && error.code === 'TOPIC_AUTHORIZATION_FAILED')) throw error;
@@ -239,8 +240,8 @@ class Redrive {
     const from = Math.max(bounds.start, progress.nextOffset);
     if (from >= bounds.end) return;
     for await (const page of pagesOf(this.#read(bounds, from, bounds.end))) {
-      const letters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownLetter(record)));
-      await this.#send(bounds, progress, letters);
+      const deadLetters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownDeadLetter(record)));
+      await this.#send(bounds, progress, deadLetters);
       progress.nextOffset = Math.max(progress.nextOffset, page.at(-1)!.offset + 1);
       await this.#save(bounds, progress);
     }
@@ -253,15 +254,15 @@ class Redrive {
     await progress.save(this.#cluster, this.#owner, bounds);
     const missing = new Set(offsets);
     for await (const page of pagesOf(this.#readAt(bounds, offsets))) {
-      const letters = page.flatMap((record) => this.#ownLetter(record));
-      for (const { record } of letters) missing.delete(record.offset);
-      progress.addSentAlone(await this.#send(bounds, progress, letters));
+      const deadLetters = page.flatMap((record) => this.#ownDeadLetter(record));
+      for (const { record } of deadLetters) missing.delete(record.offset);
+      progress.addSentAlone(await this.#send(bounds, progress, deadLetters));
       await this.#save(bounds, progress);
     }
     for (const offset of missing) this.skip(bounds.partition, offset, 'the group has no dead letter at this offset');
   }
 
-  #ownLetter(record: RecordView): FoundLetter[] {
+  #ownDeadLetter(record: RecordView): FoundDeadLetter[] {
     const letter = parseDeadLetter(record.headers);
     if (letter === undefined) return [];
     if (letter.group === this.#owner) {
@@ -282,16 +283,16 @@ class Redrive {
   }
 
   /** Returns the offsets of the dead letters that were successfully requeued. */
-  async #send(bounds: Bounds, progress: RedriveProgress, letters: readonly FoundLetter[]): Promise<Offset[]> {
-    if (letters.length === 0) return [];
-    const offsets = letters.map(({ record }) => record.offset);
+  async #send(bounds: Bounds, progress: RedriveProgress, deadLetters: readonly FoundDeadLetter[]): Promise<Offset[]> {
+    if (deadLetters.length === 0) return [];
+    const offsets = deadLetters.map(({ record }) => record.offset);
     const timestamp = Math.max(this.#timestamp + 1, Math.floor(this.#cluster.dependencies.clock.wallMs()));
     this.#timestamp = timestamp;
     progress.openPage = { first: offsets[0]!, last: offsets.at(-1)!, timestamp };
     // Save first, so that nothing is sent if the user is not authorized to store progress.
     await progress.save(this.#cluster, this.#owner, bounds);
     const problems = new Map<Offset, string>();
-    const sendOne = async ({ key, value, headers }: RecordView, { record, letter }: FoundLetter): Promise<void> => {
+    const sendOne = async ({ key, value, headers }: RecordView, { record, letter }: FoundDeadLetter): Promise<void> => {
       const { topic, partition } = letter;
       try {
         const kept = headers.filter(isKeptHeader);
@@ -304,7 +305,7 @@ class Redrive {
         problems.set(record.offset, error.message);
       }
     };
-    for (const ofSource of this.#bySource(letters, problems)) {
+    for (const ofSource of this.#bySource(deadLetters, problems)) {
       await this.#lookUpQueue(ofSource[0]!.letter.topic);
       const unsent = ofSource.filter((found) => this.#remember(found));
       await this.#visitRecords(unsent, problems, sendOne);
@@ -322,9 +323,9 @@ class Redrive {
     this.#queues.set(topic, (await checking.catch(() => undefined))?.whyNot === null);
   }
 
-  #bySource(letters: readonly FoundLetter[], problems: Map<Offset, string>): Iterable<FoundLetter[]> {
-    const bySource = new Map<string, FoundLetter[]>();
-    for (const found of letters) {
+  #bySource(deadLetters: readonly FoundDeadLetter[], problems: Map<Offset, string>): Iterable<FoundDeadLetter[]> {
+    const bySource = new Map<string, FoundDeadLetter[]>();
+    for (const found of deadLetters) {
       const source = partitionName(found.letter.topic, found.letter.partition);
       if (this.#sources.has(source)) getOrCreate(bySource, source, () => []).push(found);
       else problems.set(found.record.offset, `the group does not read ${source}`);
@@ -333,7 +334,7 @@ class Redrive {
   }
 
   /** Returns false if this redrive has already seen a dead letter for the same record. */
-  #remember({ letter: { topic, partition, offset, timestamp } }: FoundLetter): boolean {
+  #remember({ letter: { topic, partition, offset, timestamp } }: FoundDeadLetter): boolean {
     const key = `${partitionName(topic, partition)} ${offset} ${timestamp}`;
     if (this.#sentRecords.has(key)) return false;
     this.#sentRecords.set(key, true);
@@ -342,16 +343,16 @@ class Redrive {
 
   /** For each dead letter from one source partition, visits the copied record, or else the original. */
   async #visitRecords(
-    letters: readonly FoundLetter[],
+    deadLetters: readonly FoundDeadLetter[],
     problems: Map<Offset, string>,
-    visit: (record: RecordView, found: FoundLetter) => Promise<void>,
+    visit: (record: RecordView, found: FoundDeadLetter) => Promise<void>,
   ): Promise<void> {
-    await Promise.all(letters.filter(hasContent).map((found) => visit(found.record, found)));
+    await Promise.all(deadLetters.filter(hasContent).map((found) => visit(found.record, found)));
     const references = new Map(
-      letters.filter((found) => !hasContent(found)).map((found) => [found.letter.offset, found]),
+      deadLetters.filter((found) => !hasContent(found)).map((found) => [found.letter.offset, found]),
     );
     if (references.size === 0) return;
-    const { topic, partition } = letters[0]!.letter;
+    const { topic, partition } = deadLetters[0]!.letter;
     const [bounds] = await boundsOf(this.#cluster, [{ topic, partition }]);
     for await (const page of pagesOf(this.#readAt(bounds!, [...references.keys()]))) {
       const originals = page.filter((original) => isOriginalOf(original, references.get(original.offset)!));
@@ -398,12 +399,12 @@ export function isOfQueue({ group, topic }: DeadLetter): boolean {
 }
 
 /** Apache Kafka does not indicate whether it copied the record, so that is inferred from the key and value. */
-function hasContent({ record, letter }: FoundLetter): boolean {
+function hasContent({ record, letter }: FoundDeadLetter): boolean {
   return letter.content === undefined ? record.key !== null || record.value !== null : letter.content === 'copied';
 }
 
 /** Compares timestamps, because a recreated topic has different records at the same offsets. */
-function isOriginalOf(original: RecordView, { record, letter }: FoundLetter): boolean {
+function isOriginalOf(original: RecordView, { record, letter }: FoundDeadLetter): boolean {
   if (letter.timestamp !== undefined) return exactTimestampOf(original) === letter.timestamp;
   return original.timestamp <= record.timestamp + MAX_CLOCK_SKEW_MS;
 }

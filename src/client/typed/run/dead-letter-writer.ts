@@ -10,7 +10,7 @@ import { allowRecordsUpTo } from '../../producer/options.ts';
 import { ProducerCore } from '../../producer/producer-core.ts';
 
 /** The default of `socket.request.max.bytes`, so that only the topic limits the size. */
-const MAX_LETTER_BYTES = 100 * 2 ** 20;
+const MAX_DEAD_LETTER_BYTES = 100 * 2 ** 20;
 /** An error may quote the whole record. */
 const MAX_ERROR_LENGTH = 4096;
 const TOPIC_NAME = /^(?!\.\.?$)[\w.-]{1,249}$/;
@@ -50,17 +50,17 @@ export class DeadLetterWriter {
       value: Buffer.from(String(value)),
     }));
     // Use the current time, because retention could immediately delete a dead-letter record with an old timestamp.
-    const letter = {
+    const deadLetter = {
       topic: this.topic,
       key: record.rawKey,
       value: record.rawValue,
       headers: [...record.headers, ...added],
     };
     await this.#producer('none')
-      .send(letter)
+      .send(deadLetter)
       // The record may have fit in its original topic only when compressed.
       .catch((rejection: unknown) =>
-        isTooLarge(rejection) ? this.#producer('gzip').send(letter) : Promise.reject(rejection),
+        isTooLarge(rejection) ? this.#producer('gzip').send(deadLetter) : Promise.reject(rejection),
       )
       .catch((rejection: unknown) => Promise.reject(this.#notWritten(record, asSluiceError(rejection))));
   }
@@ -70,7 +70,7 @@ export class DeadLetterWriter {
   }
 
   #producer(compression: Compression): ProducerCore {
-    const limits = { ...allowRecordsUpTo(MAX_LETTER_BYTES), bufferBytes: MAX_LETTER_BYTES };
+    const limits = { ...allowRecordsUpTo(MAX_DEAD_LETTER_BYTES), bufferBytes: MAX_DEAD_LETTER_BYTES };
     this.#producers[compression] ??= new ProducerCore(this.#cluster, { ...limits, compression, lingerMs: 0 });
     return this.#producers[compression];
   }

@@ -6,7 +6,7 @@ import type { SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { findJobs, type NamedQueue, type StoredJob, whyNoRetry } from '../job-search.ts';
 import { jobNotFound } from '../jobs.ts';
-import { letterIdOf, shorten } from '../views/queue.ts';
+import { deadLetterIdOf, shorten } from '../views/queue.ts';
 import type { Plan } from './plan.ts';
 
 export interface JobsPlan extends Plan {
@@ -14,7 +14,7 @@ export interface JobsPlan extends Plan {
   readonly errors: readonly SluiceError[];
 }
 
-const MAX_SHOWN_LETTERS = 20;
+const MAX_SHOWN_DEAD_LETTERS = 20;
 const RUNS_AGAIN =
   'A dead job is appended to its partition with its attempts reset. Every group that reads the topic receives it.';
 const RUNS_NOW = 'A delayed or retrying job skips the rest of its delay and goes to the next free worker.';
@@ -62,17 +62,19 @@ export async function planRedrive(
 ): Promise<Plan> {
   const consequences = [RUNS_AGAIN];
   if (records !== undefined) {
-    const targets = records.map((place) => ({ id: letterIdOf(place) }));
+    const targets = records.map((place) => ({ id: deadLetterIdOf(place) }));
     return { action: `send ${formatCounted(records.length, 'dead letter')} to ${group} again`, targets, consequences };
   }
   const list = await listDeadLetters(cluster, from, { topic, limit: MAX_LISTED_DEAD_LETTERS });
   const isComplete = !list.hasMore && list.unavailable.length === 0;
   const count = `${isComplete ? '' : 'at least '}${formatCounted(list.letters.length, 'dead letter')}`;
-  const shown = list.letters.length > MAX_SHOWN_LETTERS ? ` (the newest ${MAX_SHOWN_LETTERS} are shown)` : '';
+  const shown = list.letters.length > MAX_SHOWN_DEAD_LETTERS ? ` (the newest ${MAX_SHOWN_DEAD_LETTERS} are shown)` : '';
   const action = `send ${count} to ${group} again${shown}`;
-  const targets = list.letters
-    .slice(0, MAX_SHOWN_LETTERS)
-    .map((letter) => ({ id: letterIdOf(letter), job: letter.jobId, reason: shorten(letter.reason) }));
+  const targets = list.letters.slice(0, MAX_SHOWN_DEAD_LETTERS).map((deadLetter) => ({
+    id: deadLetterIdOf(deadLetter),
+    job: deadLetter.jobId,
+    reason: shorten(deadLetter.reason),
+  }));
   // Omit `targets`, because an empty list would mean that there is nothing to redrive.
   return targets.length === 0 && !isComplete ? { action, consequences } : { action, targets, consequences };
 }

@@ -22,6 +22,6 @@ export function formatRateLimit({ max, perMs }: { readonly max: number; readonly
 }
 
 /** A dead letter's partition and offset: `0:17`. */
-export function letterIdOf({ partition, offset }: DeadLetterPosition): string {
+export function deadLetterIdOf({ partition, offset }: DeadLetterPosition): string {
   return `${partition}:${offset}`;
 }

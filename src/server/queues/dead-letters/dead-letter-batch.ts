@@ -64,19 +64,19 @@ export function buildDeadLetters(ranges: Iterable<DeadRange>, rules: BatchRules)
         throw error;
       }
       const content = record === undefined ? 'unavailable' : rules.copiesRecords ? 'copied' : 'omitted';
-      const letterWith = (kind: DeadLetterContent) => letterOf({ range, offset, record, content: kind }, rules);
-      let letter = letterWith(content);
-      if (writer.bytes + maxRecordBytesOf(letter) > limitBytes) {
+      const deadLetterWith = (kind: DeadLetterContent) => deadLetterOf({ range, offset, record, content: kind }, rules);
+      let deadLetter = deadLetterWith(content);
+      if (writer.bytes + maxRecordBytesOf(deadLetter) > limitBytes) {
         if (writer.count > 0) return finish();
-        const alone = content === 'copied' ? buildAlone(letter, rules) : undefined;
+        const alone = content === 'copied' ? buildAlone(deadLetter, rules) : undefined;
         if (alone !== undefined) return { bytes: alone, count: 1, incomplete };
         if (content === 'copied') {
-          letter = letterWith('too-large');
+          deadLetter = deadLetterWith('too-large');
           incomplete.push({ offset, content: 'too-large' });
         }
       }
       if (content === 'unavailable') incomplete.push({ offset, content });
-      writer.append(letter.timestamp, letter.key, letter.value, letter.headers);
+      writer.append(deadLetter.timestamp, deadLetter.key, deadLetter.value, deadLetter.headers);
     }
   }
   return finish();
@@ -90,7 +90,7 @@ interface Failed {
 }
 
 /** A dead letter is timestamped with the current time, so that retention is measured from the failure. */
-function letterOf({ range, offset, record, content }: Failed, { groupId, source, nowMs }: BatchRules): NewRecord {
+function deadLetterOf({ range, offset, record, content }: Failed, { groupId, source, nowMs }: BatchRules): NewRecord {
   const headers = deadLetterHeaders({
     topic: source.topic,
     partition: source.partition,
@@ -116,11 +116,11 @@ function letterOf({ range, offset, record, content }: Failed, { groupId, source,
  * Builds a single-record batch, compressing it if necessary, since the record may have fit in its source topic only
  * when compressed. Returns undefined if it is still too large.
  */
-function buildAlone(letter: NewRecord, { maxBatchBytes, maxRecordBytes }: BatchRules): Buffer | undefined {
-  const plain = buildBatch({ records: [letter] });
+function buildAlone(deadLetter: NewRecord, { maxBatchBytes, maxRecordBytes }: BatchRules): Buffer | undefined {
+  const plain = buildBatch({ records: [deadLetter] });
   if (plain.length <= maxBatchBytes) return plain;
   if (plain.length > maxRecordBytes) return undefined;
-  const compressed = buildBatch({ records: [letter], codec: CODECS.gzip, level: 1 });
+  const compressed = buildBatch({ records: [deadLetter], codec: CODECS.gzip, level: 1 });
   return compressed.length <= maxBatchBytes ? compressed : undefined;
 }
 

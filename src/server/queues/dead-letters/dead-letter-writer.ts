@@ -148,8 +148,8 @@ export class RetryingWriter implements DeadLetterWriter {
       const remedy = REMEDIES[errorCode] ?? 'Run "sluice doctor" to check the topic.';
       return { problem: `broker ${target.leader} returned ${errorName(errorCode)}. ${remedy}` };
     }
-    for (const letter of incomplete)
-      logger.warn('Wrote a dead letter without a copy of the original record', { ...this.#logFields(), ...letter });
+    for (const deadLetter of incomplete)
+      logger.warn('Wrote a dead letter without a copy of the original record', { ...this.#logFields(), ...deadLetter });
     this.#advance(count, bytes.length);
     return 'written';
   }

@@ -20,7 +20,7 @@ interface Dependencies {
 type Cause = Pick<DeadRange, 'cause' | 'reason' | 'quota'>;
 
 /** For jobs beyond this limit, only the offsets are kept in memory. */
-const MAX_LETTERS_IN_ROUND = 1000;
+const MAX_DEAD_LETTERS_IN_ROUND = 1000;
 
 export class ArchivingJobs {
   readonly #dependencies: Dependencies;
@@ -41,7 +41,7 @@ export class ArchivingJobs {
 
   add(offset: Offset, cause?: Cause): void {
     this.#waiting.push(offset);
-    if (cause !== undefined && this.#causes.size < MAX_LETTERS_IN_ROUND) this.#causes.set(offset, cause);
+    if (cause !== undefined && this.#causes.size < MAX_DEAD_LETTERS_IN_ROUND) this.#causes.set(offset, cause);
     else this.#overflowQuota = cause?.quota ?? this.#overflowQuota;
     if (this.#isRunning) return;
     this.#isRunning = true;
@@ -55,23 +55,23 @@ export class ArchivingJobs {
 
   async #run(): Promise<void> {
     while (this.#waiting.size > 0 && !this.#isClosed) {
-      const length = Math.min(this.#waiting.size, MAX_LETTERS_IN_ROUND);
+      const length = Math.min(this.#waiting.size, MAX_DEAD_LETTERS_IN_ROUND);
       const offsets = Array.from({ length }, () => this.#waiting.pop());
       // Commit first, or the next leader could run a job that already has a dead letter. A commit error closes the
       // table.
       if ((await this.#dependencies.ledger.committed()) !== ErrorCode.NONE) break;
-      const letters: DeadRange[] = [];
+      const deadLetters: DeadRange[] = [];
       for (const offset of offsets) {
-        const letter = await this.#letterOf(offset);
-        if (letter !== undefined) letters.push(letter);
+        const deadLetter = await this.#deadLetterOf(offset);
+        if (deadLetter !== undefined) deadLetters.push(deadLetter);
       }
-      await Promise.all(letters.map((letter) => this.#write(letter)));
+      await Promise.all(deadLetters.map((deadLetter) => this.#write(deadLetter)));
     }
     this.#overflowQuota = undefined;
     this.#isRunning = false;
   }
 
-  async #letterOf(offset: Offset): Promise<DeadRange | undefined> {
+  async #deadLetterOf(offset: Offset): Promise<DeadRange | undefined> {
     const { table, settings } = this.#dependencies;
     const known = this.#causes.get(offset);
     this.#causes.delete(offset);
@@ -90,10 +90,10 @@ export class ArchivingJobs {
     };
   }
 
-  async #write(letter: DeadRange): Promise<void> {
+  async #write(deadLetter: DeadRange): Promise<void> {
     const { table, writer, onDead } = this.#dependencies;
-    if (!(await writer.write(letter)) || this.#isClosed) return;
-    const row = table.row(letter.firstOffset);
+    if (!(await writer.write(deadLetter)) || this.#isClosed) return;
+    const row = table.row(deadLetter.firstOffset);
     if (row?.state !== JobState.archiving) return;
     table.change(row.offset, { state: JobState.dead, attempts: row.attempts, losses: row.losses, timeMs: row.timeMs });
     onDead();

@@ -21,7 +21,7 @@ import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { REDRIVE_SUFFIX } from '../../../../common/config-names/queues.ts';
 import { planRedrive } from '../../../../server/inspect/plans/jobs.ts';
 import { readableJson } from '../../../../server/inspect/record-text/json-escapes.ts';
-import { letterIdOf, shorten } from '../../../../server/inspect/views/queue.ts';
+import { deadLetterIdOf, shorten } from '../../../../server/inspect/views/queue.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, confirm, type SafetyOptions } from '../../input/approve.ts';
@@ -57,10 +57,14 @@ export async function printDeadLetters(group: string, options: DeadLettersOption
   const { all } = options;
   const list = await allowedDeadLetters(cluster, group, { limit, all, topic: options.topic });
   const { handledUnavailable } = list;
-  const letters = list.letters.map((letter) => ({ id: letterIdOf(letter), ...letter, handledUnavailable }));
-  if (options.json) printJson(letters);
-  else if (letters.length > 0) {
-    const rows = letters.map(({ jobId, timestamp, deliveryCount, reason, key, value, content, isHandled }) => ({
+  const deadLetters = list.letters.map((deadLetter) => ({
+    id: deadLetterIdOf(deadLetter),
+    ...deadLetter,
+    handledUnavailable,
+  }));
+  if (options.json) printJson(deadLetters);
+  else if (deadLetters.length > 0) {
+    const rows = deadLetters.map(({ jobId, timestamp, deliveryCount, reason, key, value, content, isHandled }) => ({
       job: jobId,
       failed: `${formatSpan(systemClock.wallMs() - timestamp)} ago`,
       attempts: deliveryCount,
@@ -112,7 +116,7 @@ export async function redrive(group: string, options: RedriveOptions): Promise<v
   }
   const result = await redriveDeadLetters(cluster, { group, topic, from: options.from, records });
   const { sent, skippedCount } = result;
-  const skipped = result.skipped.map((each) => ({ id: letterIdOf(each), ...each }));
+  const skipped = result.skipped.map((each) => ({ id: deadLetterIdOf(each), ...each }));
   if (options.json) printJson({ queue: group, sent, skippedCount, skipped });
   else {
     printLine(`Sent ${formatCounted(sent, 'dead letter')} again.`);

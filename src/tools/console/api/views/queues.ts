@@ -54,7 +54,7 @@ const MAX_KEPT_BYTES = 16 * 1024 * 1024;
 async function readDeadLetters({ params, query, cluster, schemas, signal }: ApiRequest): Promise<DeadLetters> {
   const records = new Map<ListedDeadLetter, BufferedRecord>();
   let keptBytes = 0;
-  const keep = (letter: ListedDeadLetter, { offset, timestamp, key, value, headers }: RecordView): void => {
+  const keep = (deadLetter: ListedDeadLetter, { offset, timestamp, key, value, headers }: RecordView): void => {
     const bytes = (key?.length ?? 0) + (value?.length ?? 0);
     if (keptBytes + bytes > MAX_KEPT_BYTES) return;
     keptBytes += bytes;
@@ -63,8 +63,8 @@ async function readDeadLetters({ params, query, cluster, schemas, signal }: ApiR
     const ids = headers
       .filter((header) => header.key.endsWith('_schema_id'))
       .map((header) => ({ key: header.key, value: copy(header.value) }));
-    records.set(letter, {
-      partition: letter.partition,
+    records.set(deadLetter, {
+      partition: deadLetter.partition,
       offset,
       timestamp,
       key: copy(key),
@@ -76,16 +76,18 @@ async function readDeadLetters({ params, query, cluster, schemas, signal }: ApiR
   const decoded = new Map<ListedDeadLetter, Decoded | null>();
   // A dead-letter record uses the schema of its source topic.
   for (const topic of new Set(list.letters.map(({ source }) => source.topic))) {
-    const letters = list.letters.filter((letter) => letter.source.topic === topic && records.has(letter));
+    const deadLetters = list.letters.filter(
+      (deadLetter) => deadLetter.source.topic === topic && records.has(deadLetter),
+    );
     const decoder = await TopicDecoder.open(schemas, { topic, maxChars: MAX_DECODED_CHARS, signal });
-    const results = await decoder.decode(letters.map((letter) => records.get(letter)!));
-    for (const [index, result] of results.entries()) decoded.set(letters[index]!, result);
+    const results = await decoder.decode(deadLetters.map((deadLetter) => records.get(deadLetter)!));
+    for (const [index, result] of results.entries()) decoded.set(deadLetters[index]!, result);
   }
   return {
     topic: list.topic,
-    letters: list.letters.map((letter) => {
-      const { source, offset, ...rest } = letter;
-      const { key, value } = decoded.get(letter) ?? {};
+    letters: list.letters.map((deadLetter) => {
+      const { source, offset, ...rest } = deadLetter;
+      const { key, value } = decoded.get(deadLetter) ?? {};
       return {
         ...rest,
         jobTopic: source.topic,

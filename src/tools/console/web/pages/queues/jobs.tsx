@@ -53,12 +53,12 @@ interface Row {
 }
 
 /** Each refresh reads records. */
-const LETTERS_REFRESH_MS = 15_000;
+const DEAD_LETTERS_REFRESH_MS = 15_000;
 
 export function Jobs({ queue, target }: JobsProps) {
   const { path, query } = location.value;
   const state = query['state'] ?? (path[2] === 'dead-letters' || hasOnlyLag(queue) ? 'dead' : 'waiting');
-  const hasLetters = queue.dead !== null;
+  const hasDeadLetters = queue.dead !== null;
   const known = useResource<JobStateCounts>(hasOnlyLag(queue) ? undefined : queueUrl(target, ['counts'])).data;
   const [isAdding, setAdding] = useState(false);
   return (
@@ -68,7 +68,7 @@ export function Jobs({ queue, target }: JobsProps) {
           {[...JOB_STATES].map(([name, { title }]) => (
             <Link key={name} href={jobsUrl(target.group, name, target.topic)} isCurrent={name === state}>
               {title}{' '}
-              <span class="quiet">{formatCount(name === 'dead' && hasLetters ? queue.dead : known?.[name])}</span>
+              <span class="quiet">{formatCount(name === 'dead' && hasDeadLetters ? queue.dead : known?.[name])}</span>
             </Link>
           ))}
         </nav>
@@ -77,7 +77,7 @@ export function Jobs({ queue, target }: JobsProps) {
           {allowsChanges() && <Button onClick={() => setAdding(true)}>New job</Button>}
         </div>
       </Toolbar>
-      {state === 'dead' && hasLetters ? (
+      {state === 'dead' && hasDeadLetters ? (
         <DeadJobs queue={queue} target={target} />
       ) : (
         <KnownJobs key={state} target={target} state={state} />
@@ -130,24 +130,24 @@ function KnownJobs({ target, state }: { target: QueueTarget; state: string }) {
 
 function DeadJobs({ queue, target }: JobsProps) {
   const url = buildUrl(['api', 'queues', queue.id, 'dead-letters'], { all: location.value.query['all'] });
-  const list = useResource<DeadLetters>(url, LETTERS_REFRESH_MS);
+  const list = useResource<DeadLetters>(url, DEAD_LETTERS_REFRESH_MS);
   const otherTopics = topicsOf(queue).filter((topic) => topic !== target.topic);
-  const rowOf = (letter: DeadLetters['letters'][number]): Row => ({
-    key: `${letter.partition}:${letter.offset}`,
-    id: letter.jobId,
-    topic: letter.jobTopic,
+  const rowOf = (deadLetter: DeadLetters['letters'][number]): Row => ({
+    key: `${deadLetter.partition}:${deadLetter.offset}`,
+    id: deadLetter.jobId,
+    topic: deadLetter.jobTopic,
     name: null,
-    attempts: letter.deliveryCount,
-    time: letter.timestamp,
-    detail: letter.reason,
+    attempts: deadLetter.deliveryCount,
+    time: deadLetter.timestamp,
+    detail: deadLetter.reason,
     value:
-      (letter.content ?? 'copied') === 'copied' ? (
-        shownValue(letter)
+      (deadLetter.content ?? 'copied') === 'copied' ? (
+        shownValue(deadLetter)
       ) : (
-        <span class="quiet">Value not copied: {letter.content}</span>
+        <span class="quiet">Value not copied: {deadLetter.content}</span>
       ),
-    isHandled: letter.isHandled,
-    deadAt: letter.deadAt,
+    isHandled: deadLetter.isHandled,
+    deadAt: deadLetter.deadAt,
   });
   return (
     <Loaded resource={list}>

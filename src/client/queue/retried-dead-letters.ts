@@ -18,7 +18,7 @@ export interface RetriedJob extends TopicPartition {
 
 /** A dead letter is written after the job dies, but possibly by a new leader whose clock is behind. */
 const MAX_CLOCK_SKEW_MS = 1000;
-const MAX_READ_LETTERS = 100_000;
+const MAX_READ_DEAD_LETTERS = 100_000;
 /** The dead letter of a job that has just died may not be written yet. */
 const PAUSES_MS = [0, 50, 250, 1000];
 
@@ -26,7 +26,7 @@ const PAUSES_MS = [0, 50, 250, 1000];
 const turns = new WeakMap<Cluster, Promise<void>>();
 
 /** Never rejects, because the job has been retried regardless. */
-export function markLetterAsSent(
+export function markDeadLetterAsSent(
   cluster: Cluster,
   job: RetriedJob,
   onFailure: (warning: string) => void = cluster.log.warn,
@@ -46,7 +46,7 @@ async function mark(cluster: Cluster, job: RetriedJob): Promise<void> {
   const topic = await namedDeadLetterTopic(cluster, job.group);
   if (topic === undefined) return;
   const place = { topic, partition: job.partition % (await cluster.topic(topic)).partitions.length };
-  const offset = await findLetter(cluster, place, job);
+  const offset = await findDeadLetter(cluster, place, job);
   const [bounds] = await boundsOf(cluster, [place]);
   const committed = await groupOffsets(cluster, redriveGroupOf(job.group));
   const stored = committed.find((each) => each.topic === topic && each.partition === place.partition);
@@ -57,8 +57,8 @@ async function mark(cluster: Cluster, job: RetriedJob): Promise<void> {
   await progress.save(cluster, job.group, bounds!);
 }
 
-async function findLetter(cluster: Cluster, place: TopicPartition, job: RetriedJob): Promise<Offset> {
-  let left = MAX_READ_LETTERS;
+async function findDeadLetter(cluster: Cluster, place: TopicPartition, job: RetriedJob): Promise<Offset> {
+  let left = MAX_READ_DEAD_LETTERS;
   for (const pauseMs of PAUSES_MS) {
     if (left <= 0) break;
     await sleep(cluster.dependencies.clock, pauseMs);
@@ -70,10 +70,10 @@ async function findLetter(cluster: Cluster, place: TopicPartition, job: RetriedJ
       maxWaitMs: 0,
     });
     for await (const record of reader) {
-      const letter = parseDeadLetter(record.headers);
+      const deadLetter = parseDeadLetter(record.headers);
       const isOfPartition =
-        letter?.group === job.group && letter.topic === job.topic && letter.partition === job.partition;
-      if (isOfPartition && letter.offset === job.offset) return record.offset;
+        deadLetter?.group === job.group && deadLetter.topic === job.topic && deadLetter.partition === job.partition;
+      if (isOfPartition && deadLetter.offset === job.offset) return record.offset;
       if (--left <= 0) break;
     }
   }
