@@ -1,4 +1,4 @@
-/** The short path with TLS, SASL, ACLs, quotas and transactions. Each test expects the same of the ordinary path. */
+/** The fast path with TLS, SASL, ACLs, quotas and transactions. Each test expects the same of the ordinary path. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, beforeEach, describe, it } from 'node:test';

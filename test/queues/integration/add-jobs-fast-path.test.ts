@@ -1,4 +1,4 @@
-/** SluiceAddJobs on the short path, where all connections read into the same memory. */
+/** SluiceAddJobs on the fast path, where all connections read into the same memory. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
@@ -18,7 +18,7 @@ after(async () => {
 
 test('when clients add the same job ID concurrently, one value is stored and all get its uid', async () => {
   const queues = clients.map((client) => client.queue<string>('raced'));
-  // The last size is too large for the short path.
+  // The last size is too large for the fast path.
   for (const size of [...Array(30).keys(), 20_000, 70_000]) {
     const id = `job-${size}`;
     const values = queues.map((_, index) => String(index).repeat(1 + size));
