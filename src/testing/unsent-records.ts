@@ -29,7 +29,7 @@ export class UnsentRecords {
   async topics(): Promise<Set<string>> {
     const unsent = new Set<string>();
     for (const [producer, topics] of [...this.#topics]) {
-      const mayBeIdle = await hasRoom(producer);
+      const mayBeIdle = await hasCapacity(producer);
       const { bufferedBytes, waitingForRoom } = producer.metrics;
       if (mayBeIdle && bufferedBytes + waitingForRoom === 0) this.#topics.delete(producer);
       else for (const topic of topics) unsent.add(topic);
@@ -43,7 +43,7 @@ export class UnsentRecords {
 }
 
 /** Also false while records are waiting for a schema ID, which happens outside the buffer. */
-function hasRoom(producer: AnyProducer): Promise<boolean> {
+function hasCapacity(producer: AnyProducer): Promise<boolean> {
   return new Promise((resolve) => {
     const onSettled = () => resolve(true);
     producer.drained().then(onSettled, onSettled);

@@ -110,8 +110,8 @@ export class Fetcher {
     } else if (entry.kind === 'failure') {
       entry.position.hasPendingFailure = false;
     }
-    const hasMadeRoom = wasFull ? !this.#buffer.isFull : this.#buffer.hasRoom(entry.position);
-    if (entry.kind === 'failure' || hasMadeRoom) this.wakeUp();
+    const hasFreedCapacity = wasFull ? !this.#buffer.isFull : this.#buffer.hasRoom(entry.position);
+    if (entry.kind === 'failure' || hasFreedCapacity) this.wakeUp();
     return entry;
   }
 

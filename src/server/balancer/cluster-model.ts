@@ -95,7 +95,7 @@ export class ClusterModel {
   readonly tolerance = noLoad();
   readonly moves: Move[] = [];
   readonly #settings: PlanSettings;
-  readonly #brokers = new Map<BrokerId, { state: BrokerState; load: Load; replicas: number; roomBytes: number }>();
+  readonly #brokers = new Map<BrokerId, { state: BrokerState; load: Load; replicas: number; capacityBytes: number }>();
   readonly #moved = new Set<PartitionState>();
 
   constructor({ brokers, partitions }: ClusterState, settings: PlanSettings) {
@@ -103,7 +103,7 @@ export class ClusterModel {
     this.active = brokers.filter(({ awayMs }) => awayMs === undefined);
     this.open = this.active.filter(({ isExcluded, disks }) => !isExcluded && disks !== undefined);
     for (const state of brokers) {
-      this.#brokers.set(state.id, { state, load: noLoad(), replicas: 0, roomBytes: roomOf(state, settings) });
+      this.#brokers.set(state.id, { state, load: noLoad(), replicas: 0, capacityBytes: capacityOf(state, settings) });
     }
     for (const partition of partitions) {
       const leader = partition.removing.includes(partition.leader) ? partition.replicas[0] : partition.leader;
@@ -111,7 +111,7 @@ export class ClusterModel {
         const broker = this.#brokers.get(id)!;
         add(broker.load, replicaLoad(partition, id === leader), 1);
         broker.replicas++;
-        if (partition.adding.includes(id)) broker.roomBytes -= partition.bytes ?? 0;
+        if (partition.adding.includes(id)) broker.capacityBytes -= partition.bytes ?? 0;
       }
     }
     for (const { id } of this.open) add(this.average, this.loadOf(id), 1 / this.open.length);
@@ -157,9 +157,9 @@ export class ClusterModel {
 
   /** The target must be one of `open`. */
   mayCopy({ partition, from, to }: Step): boolean {
-    const { state, roomBytes, replicas } = this.#brokers.get(to)!;
+    const { state, capacityBytes, replicas } = this.#brokers.get(to)!;
     if (partition.replicas.includes(to) || partition.unfitTargets?.includes(to)) return false;
-    if (roomBytes < partition.bytes! || replicas >= this.#settings.maxReplicasPerBroker) return false;
+    if (capacityBytes < partition.bytes! || replicas >= this.#settings.maxReplicasPerBroker) return false;
     return (
       !state.isHostExclusive || partition.replicas.every((id) => id === from || this.broker(id).host !== state.host)
     );
@@ -196,7 +196,7 @@ export class ClusterModel {
     if (move.kind === 'copy') {
       from.replicas--;
       to.replicas++;
-      to.roomBytes -= shifted.stored;
+      to.capacityBytes -= shifted.stored;
     }
     this.#moved.add(move.partition);
     this.moves.push(move);
@@ -225,10 +225,12 @@ function replicaLoad(partition: PartitionState, isLeader: boolean): Load {
  * The broker chooses a new replica's directory, so use the one with the least space. -Infinity if the broker accepts no
  * replicas.
  */
-function roomOf({ disks = [] }: BrokerState, { maxDiskPercent }: PlanSettings): number {
+function capacityOf({ disks = [] }: BrokerState, { maxDiskPercent }: PlanSettings): number {
   const share = (maxDiskPercent - DISK_MARGIN_PERCENT) / 100;
-  const rooms = disks.filter(({ isCordoned }) => !isCordoned).map((disk) => disk.totalBytes * share - disk.usedBytes);
-  return rooms.length === 0 ? -Infinity : Math.min(...rooms);
+  const capacities = disks
+    .filter(({ isCordoned }) => !isCordoned)
+    .map((disk) => disk.totalBytes * share - disk.usedBytes);
+  return capacities.length === 0 ? -Infinity : Math.min(...capacities);
 }
 
 function noLoad(): Load {

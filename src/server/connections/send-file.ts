@@ -157,7 +157,7 @@ export class RegionSender {
         statistics.sendfileBytes += sent;
         this.#position += sent;
         this.#bytesSinceYield += sent;
-      } else if (sent === -Errno.EAGAIN) return this.#waitForRoom(region);
+      } else if (sent === -Errno.EAGAIN) return this.#waitUntilWritable(region);
       else if (sent === 0) return this.#fail(endedEarly(region));
       else if (sent === -Errno.EINVAL || sent === -Errno.ENOSYS) {
         // This file system does not support sendfile, so copy from now on.
@@ -196,7 +196,7 @@ export class RegionSender {
     return 'waiting';
   }
 
-  #waitForRoom(region: FileRegion): 'waiting' {
+  #waitUntilWritable(region: FileRegion): 'waiting' {
     const { socket, statistics } = this.#options;
     this.#waitCopy ??= Buffer.allocUnsafe(WAIT_COPY_BYTES);
     const wanted = Math.min(WAIT_COPY_BYTES, this.#end - this.#position);

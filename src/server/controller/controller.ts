@@ -118,7 +118,7 @@ import { assignReplicasErrorResponse, assignReplicasToDirectories } from './dire
 import { electLeaders, electLeadersErrorResponse } from './elect-leaders.ts';
 import { updateFeatures, updateFeaturesErrorResponse } from './features.ts';
 import { withoutRegrowth } from './internal-topics.ts';
-import { configPriority, roomCheck } from './metadata-room.ts';
+import { capacityCheck, configPriority } from './metadata-capacity.ts';
 import { alterMirror } from './mirrors.ts';
 import type { PartitionQuota } from './partition-quota.ts';
 import { createPartitions, createPartitionsErrorResponse } from './partitions.ts';
@@ -666,7 +666,7 @@ export class Controller {
     priority?: Priority,
   ): Promise<Response> {
     try {
-      return await this.#pending.run(decide, priority && roomCheck(this.#memory, priority));
+      return await this.#pending.run(decide, priority && capacityCheck(this.#memory, priority));
     } catch (cause) {
       const error = apiErrorOf(cause);
       // NOT_CONTROLLER is routine: the sender retries with the new controller.

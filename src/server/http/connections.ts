@@ -34,7 +34,7 @@ export class HttpConnections {
 
   /** `socket` is a TCP socket that was just accepted. */
   add(socket: Socket): void {
-    if (this.#open.size >= MAX_CONNECTIONS) this.#makeRoom();
+    if (this.#open.size >= MAX_CONNECTIONS) this.#freeCapacity();
     const key = keyOf(socket);
     const connection: OpenConnection = { socket, address: socket.remoteAddress ?? '', requests: 0, timer: undefined };
     // Keys only collide for sockets that have already been reset.
@@ -78,7 +78,7 @@ export class HttpConnections {
     connection.timer = this.#clock.after(REQUEST_WAIT_MS, () => connection.socket.destroy(), options);
   }
 
-  #makeRoom(): void {
+  #freeCapacity(): void {
     const candidates = [...this.#open].filter(([, connection]) => !this.#kept.has(connection));
     const counts = new Map<string, number>();
     for (const [, { address }] of candidates) counts.set(address, (counts.get(address) ?? 0) + 1);

@@ -34,8 +34,8 @@ export function unrecordedSchemaIds(image: MetadataImage, ids: readonly HighestI
   const recorded = recordedSchemaIds(image);
   return ids.filter(({ context, highestId }) => {
     if (highestId <= (recorded.get(context) ?? 0) || highestId > MAX_ID) return false;
-    const hasRoom = recorded.size < MAX_CONTEXTS && Buffer.byteLength(escaped(context)) <= MAX_NAME_BYTES;
-    if (!hasRoom && !recorded.has(context) && context !== DEFAULT_CONTEXT) return false;
+    const hasCapacity = recorded.size < MAX_CONTEXTS && Buffer.byteLength(escaped(context)) <= MAX_NAME_BYTES;
+    if (!hasCapacity && !recorded.has(context) && context !== DEFAULT_CONTEXT) return false;
     recorded.set(context, highestId);
     return true;
   });

@@ -9,7 +9,7 @@ import { prepareRegistration, type Registration } from './operations/registratio
 import { deleteConfig, deleteMode, type Scope, setMode, updateConfig } from './operations/settings.ts';
 import type { VersionName } from './operations/versions.ts';
 import type { OtherFields, RegistryState } from './store/registry-state.ts';
-import { checkRoom } from './store/schema-memory.ts';
+import { checkCapacity } from './store/schema-memory.ts';
 import type { Decision, PrepareCommand, SchemaStore } from './store/schema-store.ts';
 
 /** Brokers of different releases exchange these commands, so the meaning of a field must never change. */
@@ -91,7 +91,7 @@ function decisionOf(operation: () => Outcome | 'stale', state: RegistryState, me
   try {
     const outcome = operation();
     if (outcome === 'stale') return outcome;
-    checkRoom(outcome.changes, state, memory);
+    checkCapacity(outcome.changes, state, memory);
     return { changes: outcome.changes, result: JSON.stringify({ value: outcome.value } satisfies Result) };
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error;

@@ -34,18 +34,18 @@ test('recounting memory usage yields to the event loop, and includes bytes alloc
 test('each state type may use the memory left by other types and replicas, and at least a quarter of its own budget', () => {
   const clock = new SimulatedClock();
   const { metadata, groups, producers } = createStateLimits(1e6, { clock, logger: silentLogger }, () => 40);
-  const roomLater = (): number => {
+  const capacityLater = (): number => {
     clock.advance(1000);
     return producers.freeBytes('high');
   };
   metadata.countWith(() => 200_000);
-  assert.equal(roomLater(), 100_000);
+  assert.equal(capacityLater(), 100_000);
   groups.take(80_000);
-  assert.equal(roomLater(), 60_000);
+  assert.equal(capacityLater(), 60_000);
   groups.take(60_000);
-  assert.equal(roomLater(), 25_000);
+  assert.equal(capacityLater(), 25_000);
   groups.recountWith(() => [0].values());
-  assert.equal(roomLater(), 100_000);
+  assert.equal(capacityLater(), 100_000);
 });
 
 test("a container's memory budget caps the total of all state types, but does not scale down their individual limits", () => {

@@ -151,7 +151,7 @@ export class StateLimit {
     return this.#leftBytes;
   }
 
-  hasRoom(bytes: number, priority: Priority): boolean {
+  hasCapacity(bytes: number, priority: Priority): boolean {
     // The guaranteed share does not depend on the other kinds, so the usual request needs no reading of the clock.
     const guaranteedBytes = this.#guaranteedBytes * LOW_PRIORITY_SHARE;
     return this.usedBytes + bytes <= guaranteedBytes || bytes <= this.freeBytes(priority);
@@ -164,10 +164,10 @@ export class StateLimit {
 
   /** Reserves the bytes if they fit within the limit, and otherwise reports a shortage. */
   tryTake(bytes: number, priority: Priority): boolean {
-    const hasRoom = this.hasRoom(bytes, priority);
-    if (hasRoom) this.take(bytes);
+    const hasCapacity = this.hasCapacity(bytes, priority);
+    if (hasCapacity) this.take(bytes);
     else this.reportShortage();
-    return hasRoom;
+    return hasCapacity;
   }
 
   take(bytes: number): void {

@@ -30,7 +30,7 @@ const CHECKS = new Map<number, Check>([
   [sluiceImportProgress.key, (services, { groupId }: { groupId: string }) => admitsToGroup(services, groupId, 0)],
 ]);
 
-const NO_ROOM = { message: 'The coordinator has no memory for more groups, members or offsets.' };
+const NO_CAPACITY = { message: 'The coordinator has no memory for more groups, members or offsets.' };
 
 /** The error is retriable, so clients resume once memory is available again. */
 export function withAdmission(services: BrokerServices, handler: Handler): Handler {
@@ -41,7 +41,13 @@ export function withAdmission(services: BrokerServices, handler: Handler): Handl
     handle: (request, context) =>
       admits(services, request as never, context.header.clientId)
         ? handler.handle(request, context)
-        : errorResponse(handler.api, context.header.apiVersion, request, ErrorCode.COORDINATOR_NOT_AVAILABLE, NO_ROOM),
+        : errorResponse(
+            handler.api,
+            context.header.apiVersion,
+            request,
+            ErrorCode.COORDINATOR_NOT_AVAILABLE,
+            NO_CAPACITY,
+          ),
   };
 }
 

@@ -70,7 +70,7 @@ export function admitsOffsets(services: BrokerServices, { groupId, topics }: Com
  * Runs `commit` if there is memory for the offsets. Transactions that already have offsets get priority, because
  * completing them frees memory.
  */
-export async function withRoomInTransaction<Response>(
+export async function withCapacityInTransaction<Response>(
   { groups, stateLimits: { transactionalOffsets } }: BrokerServices,
   { groupId, topics, producerId }: CommitRequest & { readonly producerId: ProducerId },
   commit: () => Promise<Response>,

@@ -9,7 +9,7 @@ import type { StateLimit } from '../../system/state-limits.ts';
 export const PRODUCER_BYTES = 700;
 
 /** All clients retry after this error. */
-const NO_ROOM: AppendRejected = {
+const NO_CAPACITY: AppendRejected = {
   ok: false,
   errorCode: ErrorCode.NOT_ENOUGH_REPLICAS,
   message: 'The broker has no memory for more producer ids. Reuse producers, or lower producer.id.expiration.ms.',
@@ -25,5 +25,5 @@ export function producerRejection(
   if (producerId === NO_PRODUCER_ID || !target.wouldAddProducer(producerId) || limit.tryTake(PRODUCER_BYTES, 'high'))
     return undefined;
   if (records !== undefined) target.log.producers.expectRetry(records);
-  return NO_ROOM;
+  return NO_CAPACITY;
 }

@@ -280,7 +280,7 @@ export class ClientMetrics {
     const nowMs = this.#dependencies.clock.monotonicMs();
     for (const [id, { lastRequestMs, subscription }] of this.#instances) {
       const isOld = nowMs - lastRequestMs > Math.max(MIN_EXPIRY_MS, MISSED_INTERVALS * subscription.intervalMs);
-      if (!this.#memory.hasRoom(0, 'high')) this.#memory.reportShortage();
+      if (!this.#memory.hasCapacity(0, 'high')) this.#memory.reportShortage();
       else if (!isOld && this.#instances.size < MAX_CLIENTS) return;
       this.#forget(id);
     }

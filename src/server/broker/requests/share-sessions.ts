@@ -55,7 +55,10 @@ export function partitionKey(topicId: Uuid, partition: number): string {
   return `${topicId}:${partition}`;
 }
 
-const NO_ROOM = shareError(ErrorCode.SHARE_SESSION_LIMIT_REACHED, 'The broker has no memory for more share sessions.');
+const NO_CAPACITY = shareError(
+  ErrorCode.SHARE_SESSION_LIMIT_REACHED,
+  'The broker has no memory for more share sessions.',
+);
 const OTHER_PRINCIPAL = shareError(
   ErrorCode.GROUP_AUTHORIZATION_FAILED,
   'Another principal has opened the share session of this member.',
@@ -101,7 +104,7 @@ export class ShareSessions {
       return shareError(ErrorCode.SHARE_SESSION_LIMIT_REACHED, message);
     }
     if (previous !== undefined) this.#memory.take(sessionBytesOf(key));
-    else if (!this.#memory.tryTake(sessionBytesOf(key), 'low')) return NO_ROOM;
+    else if (!this.#memory.tryTake(sessionBytesOf(key), 'low')) return NO_CAPACITY;
     if (previous !== undefined) this.#remove(previous);
     const known = connection.state.get(SESSIONS);
     const siblings = known ?? new Set();
@@ -144,7 +147,7 @@ export class ShareSessions {
       const message = `A broker's share sessions can have at most ${MAX_PARTITIONS} partitions in total.`;
       return shareError(ErrorCode.SHARE_SESSION_LIMIT_REACHED, message);
     }
-    if (!this.#memory.tryTake(PARTITION_BYTES, 'high')) return NO_ROOM;
+    if (!this.#memory.tryTake(PARTITION_BYTES, 'high')) return NO_CAPACITY;
     this.#partitionCount++;
     partitions.set(key, { topicId, partition, shared: undefined, mustReport: true });
     return undefined;

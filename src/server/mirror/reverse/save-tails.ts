@@ -36,8 +36,8 @@ const CONFIGS = {
 
 export function savedName({ name, id }: Pick<LocalTopic, 'name' | 'id'>, mirrorId: string): string {
   const suffix = `.unmirrored-${mirrorId.replace(/[^A-Za-z0-9]/g, '').slice(0, ID_LENGTH)}`;
-  const room = MAX_NAME_LENGTH - suffix.length;
-  return (name.length <= room ? name : name.slice(0, room - id.length) + id) + suffix;
+  const capacity = MAX_NAME_LENGTH - suffix.length;
+  return (name.length <= capacity ? name : name.slice(0, capacity - id.length) + id) + suffix;
 }
 
 /** Resolves to the name of the saved topic once it has been verified, or to undefined if there is nothing to save. */

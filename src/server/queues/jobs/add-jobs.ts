@@ -70,7 +70,7 @@ export function addJobs(ledger: JobLedger, { records, probeIds, retryAgeMs }: Ne
     return { offset: nextOffset + count++, timestamp: dueMs ?? timestamp, isDuplicate: false };
   });
   if (count === 0) return jobs;
-  if (!tables.every((table) => state.hasRoom(table, unindexedIds.size + count))) return FULL;
+  if (!tables.every((table) => state.hasCapacity(table, unindexedIds.size + count))) return FULL;
   const outcome = source.append(
     count < jobs.length ? withoutDuplicates(records, jobs) : records,
     { origin: 'client' },

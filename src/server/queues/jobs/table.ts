@@ -301,8 +301,8 @@ export class Table implements JobTable {
     const ageMs = (): number => Math.max(0, nowMs - rows.get(Column.timeMs));
     const evictIds = (): void => {
       for (const kept = this.#keptIds; kept.length > 0 && rows.seek(kept.first!); kept.shift()) {
-        const hasRoom = rows.size <= maxRows && kept.length <= MAX_RETRY_IDS;
-        if (ageMs() < keepIdsMs || (hasRoom && ageMs() < RETRY_WINDOW_MS)) return;
+        const hasCapacity = rows.size <= maxRows && kept.length <= MAX_RETRY_IDS;
+        if (ageMs() < keepIdsMs || (hasCapacity && ageMs() < RETRY_WINDOW_MS)) return;
         this.forgottenIdMs = rows.get(Column.timeMs);
         this.#removeCurrent();
       }

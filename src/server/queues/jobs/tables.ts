@@ -135,11 +135,13 @@ export class Tables {
 
   /** Whether there are records to index, and capacity for them. */
   canIndex(table: Table): boolean {
-    return table.indexedTo < this.readableEnd(table) && (this.hasRoom(table) || table.indexedTo < table.seedAppliedAt);
+    return (
+      table.indexedTo < this.readableEnd(table) && (this.hasCapacity(table) || table.indexedTo < table.seedAppliedAt)
+    );
   }
 
   /** Evicts finished rows if necessary to make room. */
-  hasRoom(table: Table, rows = 1): boolean {
+  hasCapacity(table: Table, rows = 1): boolean {
     const { memory, clock } = this.#dependencies;
     let maxRows = this.limits.maxJobs;
     if (memory !== undefined && table.size + rows > GUARANTEED_ROWS) {
@@ -174,7 +176,7 @@ export class Tables {
   evict(): void {
     for (const table of this.all.values()) {
       table.evict(this.#dependencies.clock.wallMs(), this.limits);
-      this.hasRoom(table);
+      this.hasCapacity(table);
     }
   }
 }

@@ -51,7 +51,7 @@ export function nextReadOffset(
   settings: ShareGroupSettings,
 ): Offset {
   if (window.count(RecordState.acquired) >= settings.maxRecordLocks) return NOWHERE;
-  const offset = window.nextAvailable()?.firstOffset ?? (memory.room() > 0 ? window.endOffset : NOWHERE);
+  const offset = window.nextAvailable()?.firstOffset ?? (memory.capacity() > 0 ? window.endOffset : NOWHERE);
   // A record can be delivered only when the keys of all unfinished records before it are known.
   return keys === undefined || offset === NOWHERE ? offset : Math.min(offset, window.nextUnfinished(keys.knownTo));
 }
@@ -148,7 +148,7 @@ export class Acquisition {
       this.#passOver(batchEnd);
       return true;
     }
-    const lastOffset = Math.min(batchEnd, window.endOffset - 1 + memory.room());
+    const lastOffset = Math.min(batchEnd, window.endOffset - 1 + memory.capacity());
     if (lastOffset < this.#offset) return false;
     window.extend(lastOffset);
     if (log.config.delaysDelivery && mayHoldDelayed(bytes, at)) this.#passOverDelayed(batches.whole(), lastOffset);

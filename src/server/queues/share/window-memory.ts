@@ -31,13 +31,13 @@ export class WindowMemory {
     this.#count();
   }
 
-  room(): number {
+  capacity(): number {
     const unfinished = this.#window.unfinishedCount;
     if (unfinished >= MAX_UNFINISHED_RECORDS) return 0;
     const ifSmall = Math.min(this.#limit.freeBytes('high') / RECORD_BYTES, SMALL_WINDOW_RECORDS - unfinished);
-    const room = Math.max(0, this.#limit.freeBytes('low') / RECORD_BYTES, ifSmall, MIN_WINDOW_RECORDS - unfinished);
-    if (room < 1) this.#limit.reportShortage();
-    return Math.min(Math.floor(room), MAX_UNFINISHED_RECORDS - unfinished);
+    const capacity = Math.max(0, this.#limit.freeBytes('low') / RECORD_BYTES, ifSmall, MIN_WINDOW_RECORDS - unfinished);
+    if (capacity < 1) this.#limit.reportShortage();
+    return Math.min(Math.floor(capacity), MAX_UNFINISHED_RECORDS - unfinished);
   }
 
   close(): void {

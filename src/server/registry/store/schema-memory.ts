@@ -10,13 +10,13 @@ const OBJECT_BYTES = 64;
 const VALUE_BYTES = 24;
 
 /** Throws if the changes would exceed `memory`. The last quarter of the limit is reserved for existing subjects. */
-export function checkRoom(changes: readonly Change[], state: RegistryState, memory: StateLimit): void {
+export function checkCapacity(changes: readonly Change[], state: RegistryState, memory: StateLimit): void {
   for (const change of changes) {
     const { subject, bytes } = growthOf(change, state);
     if (subject === null || bytes <= 0) continue;
     const exists = state.versions(subject).length > 0;
     // Always allow this, because a subject's mode may have to change before the subject can be deleted.
-    if ((exists && change.type === 'setMode') || memory.hasRoom(bytes, exists ? 'high' : 'low')) continue;
+    if ((exists && change.type === 'setMode') || memory.hasCapacity(bytes, exists ? 'high' : 'low')) continue;
     memory.reportShortage();
     throw notPermitted(
       "The registry is full: schemas have reached their share of the broker's heap. " +

@@ -458,8 +458,10 @@ function sortByRank(partitions: FetchedPartition[]): void {
 /**
  * Whether the send window held back records of a low-traffic partition, although the request has room for all of them.
  */
-function isQuietAndTruncated({ records, availableBytes = 0 }: ReadResult, roomBytes: number): boolean {
-  return availableBytes > (records?.length ?? 0) && availableBytes <= Math.min(roomBytes, MAX_QUIET_PARTITION_BYTES);
+function isQuietAndTruncated({ records, availableBytes = 0 }: ReadResult, capacityBytes: number): boolean {
+  return (
+    availableBytes > (records?.length ?? 0) && availableBytes <= Math.min(capacityBytes, MAX_QUIET_PARTITION_BYTES)
+  );
 }
 
 function countForMinBytes({ maxBytes }: PartitionFetch, { records, availableBytes = 0 }: ReadResult): number {

@@ -356,7 +356,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     if (!this.#isUsual(pushed)) return false;
     const { log, nextOffset: offset } = pushed;
     let records: ReplyPart | undefined;
-    if (offset !== log.endOffset && this.#hasRoom(pushed, windowBytes)) {
+    if (offset !== log.endOffset && this.#hasCapacity(pushed, windowBytes)) {
       records = this.#read(pushed, windowBytes);
       if (records === undefined) return false;
     } else {
@@ -371,7 +371,7 @@ export class LeaderStream implements FrameListener, UpgradeReceiver {
     return true;
   }
 
-  #hasRoom(pushed: PushedPartition, windowBytes: number): boolean {
+  #hasCapacity(pushed: PushedPartition, windowBytes: number): boolean {
     const isFull = pushed.sentBytes - pushed.acknowledgedBytes >= this.#partitionWindowBytes;
     if (isFull || pushed.nextOffset === UNKNOWN) return false;
     if (!this.#isFull(windowBytes)) return true;

@@ -66,10 +66,10 @@ export class WriteBacklog {
       this.#pauses.delete(pause);
       pause.resolve();
     }
-    let roomBytes = this.maxAdmittedBytes - this.bytes;
+    let capacityBytes = this.maxAdmittedBytes - this.bytes;
     for (const admission of this.#admissions) {
-      if (!all && roomBytes <= 0 && this.#earnedBytes < admission.bytes) return;
-      roomBytes -= admission.bytes;
+      if (!all && capacityBytes <= 0 && this.#earnedBytes < admission.bytes) return;
+      capacityBytes -= admission.bytes;
       this.#earnedBytes = Math.max(0, this.#earnedBytes - admission.bytes);
       this.#admissions.delete(admission);
       admission.resolve();

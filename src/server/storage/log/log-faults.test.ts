@@ -46,15 +46,15 @@ test('a full disk rejects appends and leaves only whole batches, until it has fr
 test('if a full disk cannot store the start offset after a truncation, appends are rejected until it has free space', async () => {
   await withFailingLog({}, async ({ log }) => {
     appendEach(log, ['a', 'b', 'c']);
-    let hasRoom = false;
+    let hasCapacity = false;
     Log.partsOf(log).listeners.writeStartOffsetNow = () => {
-      if (!hasRoom) throw Object.assign(new Error('ENOSPC: no space left'), { code: 'ENOSPC' });
+      if (!hasCapacity) throw Object.assign(new Error('ENOSPC: no space left'), { code: 'ENOSPC' });
     };
     log.truncateTo(1);
     const outcome = append(log);
     assert.equal(outcome.ok ? 0 : outcome.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
     assert.equal(log.offline, false);
-    hasRoom = true;
+    hasCapacity = true;
     assert.ok(append(log).ok);
     assert.equal(log.endOffset, 2);
   });

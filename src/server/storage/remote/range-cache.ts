@@ -24,7 +24,7 @@ const MAX_OPEN_FILES = 128;
 /** The cache leaves at least this much disk space free for the logs. */
 const MIN_FREE_BYTES = 64 * 2 ** 20;
 /** The usual size of a range. */
-const MIN_ROOM_BYTES = 4 * 2 ** 20;
+const MIN_CAPACITY_BYTES = 4 * 2 ** 20;
 /**
  * A range is reserved this long for the reader that requested it. Otherwise, readers could evict each other's ranges
  * forever.
@@ -124,7 +124,7 @@ export class RangeCache {
     try {
       let { path } = this.#directory;
       while (!this.#fileSystem.exists(path) && dirname(path) !== path) path = dirname(path);
-      return this.#fileSystem.usableBytes(path) + this.#bytes < MIN_FREE_BYTES + MIN_ROOM_BYTES;
+      return this.#fileSystem.usableBytes(path) + this.#bytes < MIN_FREE_BYTES + MIN_CAPACITY_BYTES;
     } catch {
       // The first download reports a failed directory.
       return false;

@@ -292,7 +292,7 @@ class SimulatedProcess implements FileSystem {
   }
 
   /** How many of `bytes` more bytes fit on the disk. */
-  room(bytes: number): number {
+  capacity(bytes: number): number {
     return Math.max(0, Math.min(bytes, this.#disk.capacityBytes - this.#disk.usedBytes));
   }
 
@@ -315,7 +315,7 @@ class SimulatedProcess implements FileSystem {
   #create(path: string): SimulatedFile {
     this.begin('create', path);
     const { directory, name } = this.#resolve(path);
-    if (this.room(1) === 0) throw systemError('ENOSPC', path);
+    if (this.capacity(1) === 0) throw systemError('ENOSPC', path);
     const file = new SimulatedFile(this.nowMs);
     this.#disk.journal.change({ to: { directory, name, node: file } });
     this.countOperation(path);
@@ -548,12 +548,12 @@ class SimulatedProcess implements FileSystem {
   async volume(path: string): Promise<{ totalBytes: number; usableBytes: number }> {
     this.begin('read', path);
     const { capacityBytes } = this.#disk;
-    return { totalBytes: capacityBytes, usableBytes: this.room(capacityBytes) };
+    return { totalBytes: capacityBytes, usableBytes: this.capacity(capacityBytes) };
   }
 
   usableBytes(path: string): number {
     this.begin('read', path);
-    return this.room(this.#disk.capacityBytes);
+    return this.capacity(this.#disk.capacityBytes);
   }
 
   makePrivate(): void {
@@ -602,7 +602,7 @@ class SimulatedHandle implements FileHandle {
     const fault = this.#begin('write');
     const bytes = buffers.length === 1 ? buffers[0]! : Buffer.concat(buffers);
     const growth = Math.max(0, position + bytes.length - this.#file.length);
-    const missing = growth - this.#process.room(growth);
+    const missing = growth - this.#process.capacity(growth);
     const fits = Math.min(bytes.length - missing, fault?.shortBytes ?? bytes.length);
     if (fits > 0) this.#write(bytes.subarray(0, fits), position);
     if (fault !== undefined) throw systemError(fault.code, this.path);

@@ -91,7 +91,7 @@ export class FetchSessions {
     session.update(request);
     session.cancellation = client.cancellation;
     const { size } = session.partitions;
-    if (size === 0 || !this.#makeRoom(session)) {
+    if (size === 0 || !this.#freeCapacity(session)) {
       this.#close(session.id);
       return size === 0 ? this.sessionless.begin([], client.connection) : ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
     }
@@ -103,7 +103,7 @@ export class FetchSessions {
 
   /** Gives the session an id, if the limits allow it. */
   readonly #open = (session: Session): void => {
-    if (!this.#makeRoom(session)) return;
+    if (!this.#freeCapacity(session)) return;
     do session.id = 1 + this.#random.below(2 ** 31 - 1);
     while (this.#sessions.has(session.id));
     this.#noteUse(session);
@@ -125,7 +125,7 @@ export class FetchSessions {
   }
 
   /** Accounts for a new or changed session, evicting others if necessary. Returns false if it does not fit. */
-  #makeRoom(session: Session): boolean {
+  #freeCapacity(session: Session): boolean {
     const growth = session.bytes - session.countedBytes;
     if (growth > 0 && !this.#evictFor(session, growth)) return false;
     this.#memory.take(growth);
@@ -135,7 +135,7 @@ export class FetchSessions {
 
   #evictFor(session: Session, growth: number): boolean {
     if (session.partitions.size > MAX_PARTITIONS_PER_SESSION) return false;
-    const hasMemory = () => this.#memory.hasRoom(growth, session.isFollower ? 'high' : 'low');
+    const hasMemory = () => this.#memory.hasCapacity(growth, session.isFollower ? 'high' : 'low');
     const fits = () => hasMemory() && (session.id !== NO_SESSION || this.#sessions.size < this.#limits.maxSessions);
     if (!hasMemory()) this.#memory.reportShortage();
     const idleSinceMs = this.#dependencies.ioBatch.monotonicMs() - MIN_EVICTION_MS;

@@ -65,7 +65,7 @@ export class SessionlessFetches {
     let count = 0;
     for (const { partitions } of topics) count += partitions.length;
     const growth = requestedBytesOf(topics) - memory.bytes;
-    if (count > MAX_PARTITIONS_PER_CONNECTION || (growth > 0 && !this.#limit.hasRoom(growth, 'low'))) {
+    if (count > MAX_PARTITIONS_PER_CONNECTION || (growth > 0 && !this.#limit.hasCapacity(growth, 'low'))) {
       this.#forget(memory);
       return undefined;
     }

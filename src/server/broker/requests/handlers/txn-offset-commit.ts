@@ -8,7 +8,7 @@ import { type TxnOffsetCommitResponse, txnOffsetCommit } from '../../../../commo
 import { type ErrorCode as Code, ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { NO_SEQUENCE } from '../../../../common/records/batch.ts';
 import { Operation } from '../../../../common/security/operations.ts';
-import { withRoomInTransaction } from '../../admission/group-memory.ts';
+import { withCapacityInTransaction } from '../../admission/group-memory.ts';
 import type { BrokerServices } from '../../services.ts';
 import { commitExistingTopics } from '../commit-existing-topics.ts';
 import { handler } from '../handler.ts';
@@ -49,7 +49,7 @@ export const handleTxnOffsetCommit = (services: BrokerServices) =>
           }
           const transaction = { producerId, producerEpoch, verification };
           const commit = { retentionTimeMs: NO_RETENTION, ...request, topics };
-          const committed = await withRoomInTransaction(services, commit, () =>
+          const committed = await withCapacityInTransaction(services, commit, () =>
             groups.commitTransactionalOffsets(commit, apiVersion, transaction),
           );
           return committed ?? failAll(topics, ErrorCode.COORDINATOR_NOT_AVAILABLE);

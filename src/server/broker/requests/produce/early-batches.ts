@@ -54,12 +54,12 @@ export class EarlyBatches {
   recordRejection(topic: string, partition: number, records: Buffer | null, errorCode: number): void {
     if (!EARLY_ERRORS.has(errorCode) || !hasProducer(records) || topic.length > MAX_TOPIC_LENGTH) return;
     const key = keyOf(topic, partition, records);
-    if (this.#follows(key, records) || !this.#makeRoom()) return;
+    if (this.#follows(key, records) || !this.#freeCapacity()) return;
     const [epoch, sequence] = [batch.producerEpoch(records, 0), batch.baseSequence(records, 0)];
     this.#batches.set(key, { epoch, sequence, atMs: this.#clock.monotonicMs() });
   }
 
-  #makeRoom(): boolean {
+  #freeCapacity(): boolean {
     if (this.#batches.size < MAX_BATCHES) return true;
     this.#hasForgotten = true;
     const [key, { atMs }] = this.#batches.entries().next().value!;

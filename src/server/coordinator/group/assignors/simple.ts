@@ -19,7 +19,7 @@ interface Seat {
   readonly previous: TopicPartitions;
   readonly draft: DraftAssignment;
   /** How many more partitions the member can take. */
-  room: number;
+  capacity: number;
 }
 
 /**
@@ -48,7 +48,7 @@ export function assignShared(
     const seats = (together[0]?.subscribers ?? []).map(({ assignment, draft }) => ({
       previous: assignment,
       draft,
-      room: 0,
+      capacity: 0,
     }));
     spread(new Map(together.map(({ topicId, partitions }) => [topicId, partitions])), seats);
   }
@@ -64,23 +64,23 @@ function spread(topics: TopicPartitions, seats: Seat[]): void {
   }
   if (partitionCount === 0) return;
   const sharing = Math.ceil(seats.length / partitionCount);
-  divideRoom(seats, sharing * partitionCount, topics);
+  divideCapacity(seats, sharing * partitionCount, topics);
   const give = (seat: Seat, topicId: Uuid, partition: number): void => {
     const counts = holders.get(topicId)!;
     counts.set(partition, counts.get(partition)! + 1);
     addPartition(seat.draft, topicId, partition);
-    seat.room--;
+    seat.capacity--;
   };
   for (const seat of seats) {
     for (const [topicId, counts] of holders) {
       for (const partition of seat.previous.get(topicId) ?? []) {
-        if (seat.room > 0 && (counts.get(partition) ?? sharing) < sharing) give(seat, topicId, partition);
+        if (seat.capacity > 0 && (counts.get(partition) ?? sharing) < sharing) give(seat, topicId, partition);
       }
     }
   }
   // Each round adds one holder per partition, so that none is left unassigned. Members take turns, which spreads out
   // each topic.
-  const waiting = new Set(seats.filter(({ room }) => room > 0));
+  const waiting = new Set(seats.filter(({ capacity }) => capacity > 0));
   for (let round = 1; round <= sharing; round++) {
     for (const [topicId, counts] of holders) {
       for (const [partition, count] of counts) {
@@ -88,19 +88,19 @@ function spread(topics: TopicPartitions, seats: Seat[]): void {
         if (seat === undefined) continue;
         give(seat, topicId, partition);
         waiting.delete(seat);
-        if (seat.room > 0) waiting.add(seat);
+        if (seat.capacity > 0) waiting.add(seat);
       }
     }
   }
 }
 
 /** The remainder goes to the members that already have the most partitions. */
-function divideRoom(seats: readonly Seat[], total: number, topics: TopicPartitions): void {
+function divideCapacity(seats: readonly Seat[], total: number, topics: TopicPartitions): void {
   const held = ({ previous }: Seat): number =>
     [...topics.keys()].reduce((sum, topicId) => sum + (previous.get(topicId)?.size ?? 0), 0);
   const ranked = seats.map((seat) => ({ seat, held: held(seat) })).sort((left, right) => right.held - left.held);
   for (const [rank, { seat }] of ranked.entries()) {
-    seat.room = Math.floor(total / seats.length) + (rank < total % seats.length ? 1 : 0);
+    seat.capacity = Math.floor(total / seats.length) + (rank < total % seats.length ? 1 : 0);
   }
 }
 

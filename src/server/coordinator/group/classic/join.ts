@@ -147,7 +147,7 @@ function writeNewGroup(
 
 function processJoin(join: JoinContext): GroupResult<void> {
   const { group, memberId, respond } = join;
-  if (!hasRoom(join)) {
+  if (!hasCapacity(join)) {
     group.remove(memberId);
     respond(joinErrorResponse(ErrorCode.GROUP_MAX_SIZE_REACHED, ''));
     return EMPTY_RESULT;
@@ -168,7 +168,7 @@ function processJoin(join: JoinContext): GroupResult<void> {
  * Checks the maximum size of the group. During a rebalance only members that have joined again count: if the limit has
  * been lowered below the size of the group, the last members to join are rejected.
  */
-function hasRoom({ context, group, memberId }: JoinContext): boolean {
+function hasCapacity({ context, group, memberId }: JoinContext): boolean {
   const maxMembers = context.config().get('group.max.size');
   switch (group.state) {
     case 'empty':

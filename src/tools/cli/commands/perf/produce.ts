@@ -63,8 +63,8 @@ export async function perfProduce(topic: string, options: PerfProduceOptions): P
     if (meter.isStopped) break;
     const value = values[index % values.length]!;
     const key = keyCount === 0 ? null : keys[index % keyCount]!;
-    const hasRoom = producer.write({ topic, partition, key, value }, meter.onSent(pace.dueMs(index), value.length));
-    if (!hasRoom) await producer.drained();
+    const hasCapacity = producer.write({ topic, partition, key, value }, meter.onSent(pace.dueMs(index), value.length));
+    if (!hasCapacity) await producer.drained();
   }
   await producer.flush();
   meter.end();

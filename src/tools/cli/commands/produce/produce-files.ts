@@ -202,17 +202,17 @@ async function sendPieces(
       let at = 0;
       for (const piece of pieces) {
         at++;
-        let hasRoom = true;
+        let hasCapacity = true;
         try {
           const record = readRecord(piece);
           if (record === undefined) continue;
           records++;
           if (reporter !== undefined) await reporter.send(record);
-          else hasRoom = producer.write(record);
+          else hasCapacity = producer.write(record);
         } catch (error) {
           throw placeOf === undefined ? error : withLineNumber(placeOf(at), error, isTransactional);
         }
-        if (!hasRoom) await producer.drained();
+        if (!hasCapacity) await producer.drained();
       }
       bytes += length;
       progress.update(bytes, `${formatCounted(records, 'record')}, ${formatBytes(bytes)}`);

@@ -51,9 +51,9 @@ export async function importRecords(
   try {
     for await (const record of readRecords(count(), format, position)) {
       const partition = keepsPartitions ? record.partition : undefined;
-      const hasRoom = producer.write({ ...record, topic, partition });
+      const hasCapacity = producer.write({ ...record, topic, partition });
       result.records++;
-      if (!hasRoom) await producer.drained();
+      if (!hasCapacity) await producer.drained();
     }
     position.line = 0;
     await producer.flush();

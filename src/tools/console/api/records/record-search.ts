@@ -217,7 +217,7 @@ class SearchRun<T> {
   /** Scans the ranges and yields up to `room()` matches per batch, interleaved with progress events. */
   async *#scan(
     ranges: readonly OffsetRange[],
-    room: () => number = () => Infinity,
+    capacity: () => number = () => Infinity,
   ): AsyncGenerator<ScannedBatch<T> | SearchEvent<T>, void, void> {
     const positions = new Map(ranges.map(({ partition, from }) => [partition, from]));
     const advance = (partition: number, to: Offset): void => {
@@ -231,10 +231,10 @@ class SearchRun<T> {
         continue;
       }
       const { partition, byteLength } = batch;
-      const { found, damage } = await this.#matches(batch, room());
+      const { found, damage } = await this.#matches(batch, capacity());
       if (damage !== undefined) yield { type: 'damage', error: damage };
       const next =
-        found.length === room() ? found.at(-1)!.offset + 1 : Math.min(batch.lastOffset + 1, ends.get(partition)!);
+        found.length === capacity() ? found.at(-1)!.offset + 1 : Math.min(batch.lastOffset + 1, ends.get(partition)!);
       advance(partition, next);
       this.#scannedBytes += byteLength;
       yield { type: 'batch', partition, found, next };

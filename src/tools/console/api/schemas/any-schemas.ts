@@ -46,8 +46,8 @@ export class AnySchemas {
   }
 
   #find(name: string): ProtobufSchema | undefined {
-    const hasRoom = this.#schemas.size + this.#missing.size < MAX_NAMES;
-    if (hasRoom && !this.#schemas.has(name) && /^[\w.]{1,512}$/.test(name)) this.#missing.add(name);
+    const hasCapacity = this.#schemas.size + this.#missing.size < MAX_NAMES;
+    if (hasCapacity && !this.#schemas.has(name) && /^[\w.]{1,512}$/.test(name)) this.#missing.add(name);
     return this.#schemas.get(name);
   }
 

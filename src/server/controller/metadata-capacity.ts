@@ -4,7 +4,7 @@ import { RESOURCE_TYPE } from '../metadata/image.ts';
 import type { Priority, StateLimit } from '../system/state-limits.ts';
 import type { ChangeCheck } from './pending-image.ts';
 
-export function roomCheck(memory: StateLimit, priority: Priority): ChangeCheck {
+export function capacityCheck(memory: StateLimit, priority: Priority): ChangeCheck {
   return (before, after) => {
     const limitBytes = memory.limitFor(priority);
     if (after.heapBytes <= Math.max(before.heapBytes, limitBytes)) return;
