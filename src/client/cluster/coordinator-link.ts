@@ -29,7 +29,7 @@ const EXPECTED: ReadonlySet<number> = new Set([
   ErrorCode.FENCED_MEMBER_EPOCH,
 ]);
 /** A request that is unanswered for this long is assumed to be held by the coordinator. */
-const HELD_AFTER_MS = 500;
+const DEFERRED_AFTER_MS = 500;
 
 interface PendingRequest {
   readonly purpose: Purpose;
@@ -82,7 +82,7 @@ export class CoordinatorLink {
     if (purpose === 'join') return false;
     for (const each of this.#pending) {
       if (each.purpose === 'join') return true;
-      const isSlowCommit = each.purpose === 'offsets' && nowMs - each.sinceMs > HELD_AFTER_MS;
+      const isSlowCommit = each.purpose === 'offsets' && nowMs - each.sinceMs > DEFERRED_AFTER_MS;
       if (purpose === 'heartbeat' && isSlowCommit && each.connectionName !== MAIN_CONNECTION) return true;
     }
     return false;
@@ -107,7 +107,7 @@ export class CoordinatorLink {
       if (this.#isClosed && purpose === 'join') throw clientClosed();
       const connection = await cluster.connection(coordinator, connectionName);
       // The response to a join comes only after the rebalance.
-      if (purpose === 'join') timer = cluster.dependencies.clock.after(HELD_AFTER_MS, () => this.contact.reset());
+      if (purpose === 'join') timer = cluster.dependencies.clock.after(DEFERRED_AFTER_MS, () => this.contact.reset());
       const response = await send(connection);
       const { errorCode = ErrorCode.NONE } = response as { readonly errorCode?: number };
       if (EXPECTED.has(errorCode)) this.contact.reset();

@@ -26,7 +26,7 @@ import { ConnectionBudget } from './connection-budget.ts';
 import type { ConnectionLimits } from './connection-limits.ts';
 import { type ConnectionEvent, type ConnectionState, TRANSITIONS } from './connection-state.ts';
 import { hasParts, type Reply, type ReplyOwner, ReplyQueue, ReplySlot, releaseReply } from './reply-queue.ts';
-import { apiKeyAt, type HoldsBack, RequestOrder } from './request-order.ts';
+import { apiKeyAt, type BlockedRequests, RequestOrder } from './request-order.ts';
 import { PeerGone, type SendStatistics } from './send-file.ts';
 import { SessionSlots } from './session-slots.ts';
 import { SocketWriter } from './socket-writer.ts';
@@ -63,7 +63,7 @@ export interface Connection {
   /** Stops reading requests until `end` resolves. `end` must not reject. Absent on connections without a socket. */
   pauseUntil?(end: Promise<unknown>): void;
   /** Notifies a request that blocks later ones when one of them is waiting, until the returned function is called. */
-  onHeldBack?(listener: () => void): () => void;
+  onBlocked?(listener: () => void): () => void;
   /** Stops reading requests, and closes the connection after the responses to those in flight. */
   close(): void;
   /** Calls `listener` once when the connection is closed, or at once if it is. */
@@ -95,7 +95,7 @@ export interface RequestHandler {
   /** The zero-copy fast path, tried first once the client has authenticated. */
   readonly fastPath?: FastPathHandler;
   /** Default: no request waits for the response to another one. */
-  readonly holdsBack?: (apiKey: number, peer: PeerRole) => HoldsBack;
+  readonly blocks?: (apiKey: number, peer: PeerRole) => BlockedRequests;
 }
 
 /** Serves the request from `start` to `end` of bytes that are valid only until it returns, or returns false. */
@@ -173,8 +173,8 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
   readonly #stopListeners: (() => void)[] = [];
   #receiver: UpgradeReceiver | undefined;
   /** The next request, if it waits for the response to an earlier one. */
-  #heldBack: Buffer | undefined;
-  #heldBackListener: (() => void) | undefined;
+  #blockedRequest: Buffer | undefined;
+  #blockedListener: (() => void) | undefined;
   /** The API key of the request being passed to the handler. */
   #apiKey = 0;
   #isStopping = false;
@@ -354,16 +354,16 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
     if (!this.authenticated) this.#deps.unauthenticatedMemory.evictExcess();
   }
 
-  onHeldBack(listener: () => void): () => void {
-    this.#heldBackListener = listener;
-    if (this.#heldBack !== undefined) listener();
+  onBlocked(listener: () => void): () => void {
+    this.#blockedListener = listener;
+    if (this.#blockedRequest !== undefined) listener();
     return () => {
-      this.#heldBackListener = undefined;
+      this.#blockedListener = undefined;
     };
   }
 
   #hasUnservedBytes(): boolean {
-    return this.#reader.heldBytes > 0 || this.#heldBack !== undefined;
+    return this.#reader.heldBytes > 0 || this.#blockedRequest !== undefined;
   }
 
   upgrade(receiver: UpgradeReceiver): UpgradedConnection<ReplyPart> {
@@ -424,10 +424,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
   openReply(latency: LatencyHistogram | undefined): ReplySlot {
     const slot = new ReplySlot(this);
     slot.latency = latency;
-    slot.holdsBack = this.#order.begin(
-      this.#apiKey,
-      this.#deps.handler.holdsBack?.(this.#apiKey, this.peerRole) ?? 'none',
-    );
+    slot.blocks = this.#order.begin(this.#apiKey, this.#deps.handler.blocks?.(this.#apiKey, this.peerRole) ?? 'none');
     if (latency !== undefined) slot.startMs = this.#ioBatch.monotonicMs();
     this.#replies.add(slot);
     return slot;
@@ -498,15 +495,15 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
     this.#pulling = true;
     try {
       while (this.#mayServe()) {
-        const frame = this.#heldBack ?? this.#reader.next();
+        const frame = this.#blockedRequest ?? this.#reader.next();
         if (frame === undefined) {
           if (this.#peerEnded) this.#move('peer-ended');
           break;
         }
         this.#apiKey = apiKeyAt(frame, 0);
-        this.#heldBack = this.#order.mayBegin(this.#apiKey) ? undefined : frame;
-        if (this.#heldBack !== undefined) {
-          this.#heldBackListener?.();
+        this.#blockedRequest = this.#order.mayBegin(this.#apiKey) ? undefined : frame;
+        if (this.#blockedRequest !== undefined) {
+          this.#blockedListener?.();
           break;
         }
         if (!this.authenticated) this.#checkUnauthenticatedLimit(frame);
@@ -533,7 +530,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
   #mayServe(): boolean {
     return (
       this.#phase === 'serving' &&
-      (this.#heldBack === undefined || this.#order.mayBegin(this.#apiKey)) &&
+      (this.#blockedRequest === undefined || this.#order.mayBegin(this.#apiKey)) &&
       // A throttled connection finishes a partly received request, which holds memory that all connections share.
       ((this.#throttle === undefined && this.#pauses === 0 && !this.#turn.isSpent) || this.#reader.reserved) &&
       this.#replies.length < (this.authenticated ? this.#limits.maxRequestsInFlight : 1) &&
@@ -574,7 +571,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
     this.#events++;
     if (this.#phase === 'closed' || this.#dropsResponses) releaseReply(reply);
     else this.#replies.answer(slot, reply);
-    if (slot.holdsBack) this.#order.end();
+    if (slot.blocks) this.#order.end();
     this.#releaseRequest(slot);
   }
 
@@ -681,8 +678,8 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
     this.#throttle?.timer.cancel();
     this.#stopWaitingForBudget();
     this.#reader.discard();
-    if (this.#heldBack !== undefined) this.#budget.release(this.#heldBack.length + FRAME_PREFIX_BYTES);
-    this.#heldBack = undefined;
+    if (this.#blockedRequest !== undefined) this.#budget.release(this.#blockedRequest.length + FRAME_PREFIX_BYTES);
+    this.#blockedRequest = undefined;
   }
 
   #stopWaitingForBudget(): void {

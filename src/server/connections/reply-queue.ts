@@ -22,7 +22,7 @@ export class ReplySlot {
   /** Size of the request in the memory budget. */
   requestBytes = 0;
   /** Later requests may be waiting for its response. */
-  holdsBack = false;
+  blocks = false;
   /** Gets the time from `startMs` to the answer. */
   latency: LatencyHistogram | undefined = undefined;
   startMs = 0;

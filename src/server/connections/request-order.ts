@@ -3,7 +3,7 @@
 /**
  * Which later requests wait for the response to a request: all, those of other APIs, or none.
  */
-export type HoldsBack = 'all' | 'other APIs' | 'none';
+export type BlockedRequests = 'all' | 'other APIs' | 'none';
 
 const NO_API = -1;
 
@@ -17,10 +17,10 @@ export class RequestOrder {
   }
 
   /** Returns whether the caller must call `end` when the request has its response. */
-  begin(apiKey: number, holdsBack: HoldsBack): boolean {
-    if (holdsBack === 'none') return false;
+  begin(apiKey: number, blocks: BlockedRequests): boolean {
+    if (blocks === 'none') return false;
     this.#count++;
-    this.#pipelinedApi = holdsBack === 'all' ? NO_API : apiKey;
+    this.#pipelinedApi = blocks === 'all' ? NO_API : apiKey;
     return true;
   }
 

@@ -22,7 +22,7 @@ import { HandlerFailures } from '../broker/requests/handler-failures.ts';
 import { createHandlers } from '../broker/requests/handlers.ts';
 import { type FrameHandler, frameHandlerOf, internalConnection } from '../broker/requests/internal-requests.ts';
 import { listenerRoles } from '../broker/requests/listener-apis.ts';
-import { holdsBack } from '../broker/requests/pipelining.ts';
+import { blocks } from '../broker/requests/pipelining.ts';
 import { RequestErrors } from '../broker/requests/request-errors.ts';
 import { withRequestLog } from '../broker/requests/request-log.ts';
 import { RequestStatistics } from '../broker/requests/request-statistics.ts';
@@ -187,7 +187,7 @@ function createRequestHandlers(
   const statistics = services.requestStatistics;
   const fastPath = createFastPathDispatch(handlers, { ...dependencies, statistics }, options);
   const dispatch = statistics.measure(handlers, createDispatch(handlers, dependencies, options));
-  return Object.assign(withRequestLog(handlers, { dispatch, fastPath }, { clock, logger }), { holdsBack });
+  return Object.assign(withRequestLog(handlers, { dispatch, fastPath }, { clock, logger }), { blocks });
 }
 
 /** Until the metadata is complete, only controller listeners are open. */

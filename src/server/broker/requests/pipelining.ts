@@ -8,9 +8,9 @@ import { produce } from '../../../common/protocol/apis/produce.ts';
 import { sluiceAddJobs } from '../../../common/protocol/apis/sluice-add-jobs.ts';
 import { sluiceRestoreRecords } from '../../../common/protocol/apis/sluice-restore-records.ts';
 import type { PeerRole } from '../../connections/connection.ts';
-import type { HoldsBack } from '../../connections/request-order.ts';
+import type { BlockedRequests } from '../../connections/request-order.ts';
 
-export function holdsBack(apiKey: number, peer: PeerRole): HoldsBack {
+export function blocks(apiKey: number, peer: PeerRole): BlockedRequests {
   // They append in the order of their arrival, and only their responses wait.
   if (apiKey === produce.key || apiKey === offsetCommit.key || apiKey === sluiceRestoreRecords.key) return 'other APIs';
   // A client has only one SluiceAddJobs request in flight for each partition.

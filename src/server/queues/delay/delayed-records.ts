@@ -13,7 +13,7 @@ import { addToRanges, type OffsetRange } from '../group-partition/record-ranges.
 import { InflationBudget } from './inflation-budget.ts';
 
 /** Returns false if the batch header shows that the batch contains no delayed records. */
-export function mayHoldDelayed(bytes: Buffer, at: number): boolean {
+export function mayContainDelayed(bytes: Buffer, at: number): boolean {
   return !batch.isControl(batch.attributes(bytes, at)) && !holdsCopies(bytes, at);
 }
 
@@ -37,7 +37,7 @@ export function forEachDelayed(
   budget: InflationBudget,
   visit: (cursor: RecordCursor, dueMs: Timestamp) => void,
 ): void {
-  if (!mayHoldDelayed(bytes, at)) return;
+  if (!mayContainDelayed(bytes, at)) return;
   try {
     const cursor = budget.open(bytes, at);
     const lastOffset = batch.lastOffset(bytes, at);

@@ -168,7 +168,7 @@ export class JobDeliveries {
     this.copy.noteChange();
     if (before.state === JobState.waiting) this.waiting.remove(before);
     if (this.waiting.needsRebuild) this.#dueAlarm.ringIn(0);
-    const holdsKey = this.waiting.holdKey(before);
+    const holdsKey = this.waiting.blockKey(before);
     if (!this.locks.cancel(before.offset) && holdsKey) this.#freeKey(before.offset);
   };
 
@@ -209,7 +209,7 @@ export class JobDeliveries {
     this.table.change(offset, change);
     if (this.#isClosed) return;
     if (change.state === JobState.waiting) this.#wait(this.table.row(offset)!);
-    else if (this.waiting.holdKey(row)) this.#freeKey(offset);
+    else if (this.waiting.blockKey(row)) this.#freeKey(offset);
     this.copy.noteChange();
     this.#wake();
   };

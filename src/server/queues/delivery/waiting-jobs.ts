@@ -30,7 +30,7 @@ export class WaitingJobs {
   #aside = new OffsetHeap();
   #keys: KeyLines | undefined;
   /** The hashes of keys that are still blocked by a finished job. */
-  readonly #heldKeys = new Map<Offset, number>();
+  readonly #blockedKeys = new Map<Offset, number>();
   /** The last entry that became due. A job is ahead if and only if it sorts after this entry. */
   #dueMs = 0;
   #dueOffset: Offset = 0;
@@ -130,16 +130,16 @@ export class WaitingJobs {
   }
 
   /** Called when a job finishes. Returns true if the job is blocking its key, which lasts until `freeKey`. */
-  holdKey(row: JobRow): boolean {
+  blockKey(row: JobRow): boolean {
     if (this.#keys === undefined || row.keyHash === 0 || !this.hasTurn(row)) return false;
-    this.#heldKeys.set(row.offset, row.keyHash);
+    this.#blockedKeys.set(row.offset, row.keyHash);
     return true;
   }
 
   freeKey(offset: Offset): void {
     const keys = this.#keys;
-    const hash = this.#heldKeys.get(offset);
-    this.#heldKeys.delete(offset);
+    const hash = this.#blockedKeys.get(offset);
+    this.#blockedKeys.delete(offset);
     if (hash === undefined || keys?.first(hash) !== offset) return;
     for (let next = keys.advance(hash); next !== undefined; next = keys.advance(hash)) {
       const row = this.#table.row(next);
@@ -213,7 +213,7 @@ export class WaitingJobs {
     const lead = (hash: number, offset: Offset): void => {
       if (hash !== 0 && keys.first(hash) === undefined) keys.push(hash, offset);
     };
-    this.#heldKeys.forEach(lead);
+    this.#blockedKeys.forEach(lead);
     for (const { state, attempts, losses, keyHash, offset } of this.#table.rows(this.#table.startOffset)) {
       if (state === JobState.running || (state === JobState.waiting && attempts + losses > 0)) lead(keyHash, offset);
     }

@@ -128,7 +128,7 @@ export type SessionEnd = 'closed' | 'disconnected';
 
 export interface WaitingFetch {
   /** The fetch is waiting for its member to become idle, not just for records. */
-  readonly isHeldBack: boolean;
+  readonly isBlocked: boolean;
   retry(): void;
 }
 
@@ -154,7 +154,7 @@ export class WaitingFetches extends Set<WaitingFetch> {
     this.#isScheduled = false;
     let mayHaveRecords = this.#mayHaveRecords();
     for (const fetch of this) {
-      if (!mayHaveRecords && !fetch.isHeldBack) continue;
+      if (!mayHaveRecords && !fetch.isBlocked) continue;
       fetch.retry();
       mayHaveRecords = this.#mayHaveRecords();
     }

@@ -27,7 +27,7 @@ export interface ShareFetchWait {
 
 export class ShareFetch implements WaitingFetch, Expiring {
   deadlineIndex = NO_DEADLINE;
-  isHeldBack = false;
+  isBlocked = false;
   readonly #targets: readonly FetchTarget[];
   readonly #demand: Demand;
   readonly #wait: ShareFetchWait;
@@ -144,12 +144,12 @@ export class ShareFetch implements WaitingFetch, Expiring {
     const { memberId } = member;
     this.#demand.holdsSuspect = targets.some(({ shared }) => shared.queue?.holdsSuspect(member));
     this.#demand.takesSuspect = false;
-    this.isHeldBack = targets.some(({ shared }) => shared.suspects?.isHeldBy(memberId, 'suspect'));
-    if (this.isHeldBack) return [];
+    this.isBlocked = targets.some(({ shared }) => shared.suspects?.isHeldBy(memberId, 'suspect'));
+    if (this.isBlocked) return [];
     const target = targets.find(
       ({ shared, error }) => error === undefined && shared.suspects?.nextSuspect() !== undefined,
     );
-    this.isHeldBack = target !== undefined || this.#demand.holdsSuspect;
+    this.isBlocked = target !== undefined || this.#demand.holdsSuspect;
     if (target === undefined) return targets;
     const isFree = !targets.some(({ shared }) => shared.suspects?.isHeldBy(memberId, 'any'));
     if (!isFree && target.shared.suspects?.nextSuspect() !== 'overdue') return [];

@@ -44,7 +44,7 @@ const LATE: ProblemKind = {
   summary: 'Scheduled jobs cannot be added to their queues',
   remedy: 'Resolve the other problems on these partitions first. The leader retries automatically.',
 };
-const HELD_BACK: Readonly<Record<Hindrance['cause'], ProblemKind>> = {
+const BLOCKED: Readonly<Record<Hindrance['cause'], ProblemKind>> = {
   rights: {
     check: 'schedule-rights',
     severity: 'warning',
@@ -142,7 +142,7 @@ export class JobLedgers implements Ledgers {
       const { problem } = ledger.schedules;
       if (problem !== undefined) yield { kind: LATE, subject, failure: { message: problem } };
       for (const [name, { cause, message }] of ledger.schedules.hindrances())
-        yield { kind: HELD_BACK[cause], subject: `schedule ${name} of ${topic}`, failure: { message } };
+        yield { kind: BLOCKED[cause], subject: `schedule ${name} of ${topic}`, failure: { message } };
       for (const [group, { isFull }] of ledger.tables()) {
         if (!isFull) continue;
         const message = group === null ? 'no group is consuming its jobs' : `group ${group} has too many jobs`;

@@ -51,7 +51,7 @@ interface Schedule extends ScheduleEntry {
   /** Shared by all schedules with the same owner, so that they are throttled together like a single producer. */
   readonly user: ScheduleUser | undefined;
   /** The schedule was due, but its owner's permissions or quota prevented it from adding the job. */
-  isHeldBack?: boolean | undefined;
+  isBlocked?: boolean | undefined;
   /** Both are computed on first use. */
   next?: NextTime;
   nextMs?: Timestamp | undefined;
@@ -160,7 +160,7 @@ export class Schedules {
    * be skipped, not merely delayed.
    */
   #hindranceOf(schedule: Schedule): Hindrance | undefined {
-    const { owner, user, isHeldBack } = schedule;
+    const { owner, user, isBlocked } = schedule;
     if (owner === null || user === undefined) return undefined;
     const { principal, host } = owner;
     if (!user.mayWrite())
@@ -169,7 +169,7 @@ export class Schedules {
         message: `${principal} from ${host} does not have Write permission on topic ${this.#source.topic}`,
       };
     const { pauseMs } = user.quota;
-    if (!isHeldBack || pauseMs === 0) return undefined;
+    if (!isBlocked || pauseMs === 0) return undefined;
     schedule.secondMs ??= timesOfSchedule(schedule)(nextMsOf(schedule));
     const skips = schedule.secondMs <= this.#clock.wallMs() + pauseMs;
     return skips ? { cause: 'quota', message: `${principal} exceeds its producer_byte_rate quota` } : undefined;
@@ -178,8 +178,8 @@ export class Schedules {
   apply(entry: ScheduleEntry): void {
     if (entry.record === null) this.#byName.delete(entry.name);
     else {
-      const [user, isHeldBack] = [this.#userOf(entry.owner), this.#byName.get(entry.name)?.isHeldBack];
-      this.#byName.set(entry.name, { ...entry, record: Buffer.from(entry.record), user, isHeldBack });
+      const [user, isBlocked] = [this.#userOf(entry.owner), this.#byName.get(entry.name)?.isBlocked];
+      this.#byName.set(entry.name, { ...entry, record: Buffer.from(entry.record), user, isBlocked });
     }
   }
 
@@ -211,8 +211,8 @@ export class Schedules {
     for (const schedule of this.#inOrderOfTurn()) {
       try {
         const isDue = nextMsOf(schedule) <= nowMs && !this.#skips(schedule, nowMs);
-        const heldMs = isDue ? heldBackMs(schedule) : 0;
-        if (heldMs > 0) schedule.isHeldBack = true;
+        const heldMs = isDue ? blockedMs(schedule) : 0;
+        if (heldMs > 0) schedule.isBlocked = true;
         else if (isDue && jobs < MAX_JOBS_IN_TURN) jobs += this.#addJobs(schedule, nowMs);
         sleepMs = Math.min(sleepMs, heldMs || nextMsOf(schedule) - nowMs);
       } catch (error) {
@@ -230,7 +230,7 @@ export class Schedules {
    */
   runAt(name: string, atMs: Timestamp): void {
     const schedule = this.#byName.get(name);
-    if (schedule === undefined || nextMsOf(schedule) > atMs || heldBackMs(schedule) > 0) return;
+    if (schedule === undefined || nextMsOf(schedule) > atMs || blockedMs(schedule) > 0) return;
     if (!this.#skips(schedule, atMs)) this.#addJobs(schedule, atMs);
   }
 
@@ -240,8 +240,8 @@ export class Schedules {
    */
   #inOrderOfTurn(): Schedule[] {
     const all = [...this.#byName.values()];
-    const heldBack = all.filter(({ isHeldBack }) => isHeldBack).sort((a, b) => a.lastMs - b.lastMs);
-    return heldBack.length === 0 ? all : heldBack.concat(all.filter(({ isHeldBack }) => !isHeldBack));
+    const blocked = all.filter(({ isBlocked }) => isBlocked).sort((a, b) => a.lastMs - b.lastMs);
+    return blocked.length === 0 ? all : blocked.concat(all.filter(({ isBlocked }) => !isBlocked));
   }
 
   /**
@@ -262,8 +262,8 @@ export class Schedules {
     const jobs = new BatchWriter();
     let { lastMs } = schedule;
     const dueMs = nextMsOf(schedule);
-    const { isHeldBack, user, skipIfUnfinished } = schedule;
-    const firstMs = (isHeldBack || skipIfUnfinished ? latestTime : skipMissed)(schedule.next!, dueMs, nowMs);
+    const { isBlocked, user, skipIfUnfinished } = schedule;
+    const firstMs = (isBlocked || skipIfUnfinished ? latestTime : skipMissed)(schedule.next!, dueMs, nowMs);
     let atMs = firstMs;
     for (
       ;
@@ -282,9 +282,9 @@ export class Schedules {
     // A failed write or flush closes the ledger.
     outcome.durable?.catch(() => undefined);
     user?.quota.charge(bytes.length);
-    schedule.isHeldBack = false;
+    schedule.isBlocked = false;
     // Runs skipped by a suspended schedule are reported by `hindrances` instead of being logged individually.
-    if (firstMs > dueMs && !isHeldBack && !skipIfUnfinished) {
+    if (firstMs > dueMs && !isBlocked && !skipIfUnfinished) {
       this.#dependencies.logger?.warn('Skipped missed runs of a schedule because they are too old to catch up on', {
         topic: this.#source.log.topic,
         schedule: schedule.name,
@@ -316,7 +316,7 @@ function nextMsOf(schedule: Schedule): Timestamp {
 }
 
 /** Returns 0 if the schedule may add a job now, and otherwise how long to wait before checking again. */
-function heldBackMs({ user }: Schedule): number {
+function blockedMs({ user }: Schedule): number {
   if (user === undefined) return 0;
   return user.mayWrite() ? user.quota.pauseMs : MAX_SLEEP_MS;
 }

@@ -12,7 +12,7 @@ import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { AbortedTransaction, Log } from '../../storage/log/log.ts';
-import { mayHoldDelayed, passedOverIn } from '../delay/delayed-records.ts';
+import { mayContainDelayed, passedOverIn } from '../delay/delayed-records.ts';
 import { InflationBudget } from '../delay/inflation-budget.ts';
 import type { AcquiredRange, AcquiredRecords, Demand } from '../group-partition/group-partition.ts';
 import { ReadBatches } from '../group-partition/read-batches.ts';
@@ -151,7 +151,7 @@ export class Acquisition {
     const lastOffset = Math.min(batchEnd, window.endOffset - 1 + memory.capacity());
     if (lastOffset < this.#offset) return false;
     window.extend(lastOffset);
-    if (log.config.delaysDelivery && mayHoldDelayed(bytes, at)) this.#passOverDelayed(batches.whole(), lastOffset);
+    if (log.config.delaysDelivery && mayContainDelayed(bytes, at)) this.#passOverDelayed(batches.whole(), lastOffset);
     if (keys !== undefined && window.nextUnfinished(keys.knownTo) <= lastOffset) {
       this.#readKeys(keys, batches.whole(), lastOffset);
     }

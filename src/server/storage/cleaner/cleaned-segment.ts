@@ -47,7 +47,7 @@ export class CleanedSegment {
       log.fileSystem.open(this.#path(kind, CLEANED_SUFFIX, baseOffset)).close();
     }
     this.#segment = log.segments.open(baseOffset, undefined, CLEANED_SUFFIX);
-    this.#segment.holdIndexEntries(true);
+    this.#segment.deferIndexEntries(true);
   }
 
   get size(): number {

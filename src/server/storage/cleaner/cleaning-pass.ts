@@ -192,7 +192,7 @@ export class CleaningPass {
     const isObsolete = control ? transactions.addMarker(bytes, at) : transactions.addData(bytes, at);
     const skipsHorizon = control && transactions.wasCommit && this.#options.removesCommitMarkers === true;
     const isDropped = control ? isObsolete && this.#isRemovable(bytes, at, horizon, skipsHorizon) : isObsolete;
-    if (control && isObsolete && !isDropped) this.#countIfHeld(horizon);
+    if (control && isObsolete && !isDropped) this.#countIfRetained(horizon);
     const before = out.length;
     if (!isDropped) {
       if (control) this.#keepMarker(bytes, at, { setHorizon: isObsolete && horizon === undefined }, out);
@@ -220,7 +220,7 @@ export class CleaningPass {
     return !batch.isControl(batch.attributes(bytes, at)) || horizon - deleteRetentionMs <= removal.markedUntilMs;
   }
 
-  #countIfHeld(horizon: Timestamp | undefined): void {
+  #countIfRetained(horizon: Timestamp | undefined): void {
     if (horizon === undefined || this.#options.nowMs < horizon) return;
     this.counts.heldBatches++;
     this.counts.heldMs = Math.max(this.counts.heldMs, this.#options.nowMs - horizon);
@@ -271,7 +271,7 @@ export class CleaningPass {
     if (kept.count === 0) return;
     if (hasTombstones) {
       this.counts.tombstoneBatchesKept++;
-      this.#countIfHeld(horizon);
+      this.#countIfRetained(horizon);
     }
     const setHorizon = hasTombstones && horizon === undefined;
     if (kept.count === read && !setHorizon) {

@@ -72,7 +72,7 @@ const MIN_CHUNK_BYTES = 64 * 1024;
 const MAX_SLOTS = 2 ** 30;
 const MEBIBYTE = 2 ** 20;
 /** Warning threshold. Replicas compact at different times, so retaining tombstones for less than this is normal. */
-const MAX_QUIET_HOLD_MS = 3_600_000;
+const MAX_QUIET_RETENTION_MS = 3_600_000;
 /** Compacting an internal log of this size in time slices takes less CPU time than starting a thread. */
 const MAX_ROUTINE_BYTES = 4 * MEBIBYTE;
 /** An internal log with more uncompacted bytes at startup, as Kafka leaves them, does not wait for the backoff. */
@@ -297,7 +297,7 @@ export class LogCleaner {
       this.#eager.onCompacted(log, compaction);
       this.#report(log, range, compaction, this.#clock.monotonicMs() - startedMs);
       const behind = others.filter(({ cleanedTo }) => cleanedTo < range.from);
-      this.#reportHeld(log, compaction, behind);
+      this.#reportRetained(log, compaction, behind);
       await this.#options.onCleaned(log);
       return true;
     } catch (error) {
@@ -357,14 +357,14 @@ export class LogCleaner {
     });
   }
 
-  #reportHeld(log: Log, { heldBatches, heldMs }: Compaction, behind: readonly ReplicaProgress[]): void {
+  #reportRetained(log: Log, { heldBatches, heldMs }: Compaction, behind: readonly ReplicaProgress[]): void {
     this.#heldMs.set(log, behind.length === 0 ? 0 : heldMs);
     if (heldBatches === 0 || behind.length === 0) return;
     const message = 'Keeping expired tombstones and transaction markers for other replicas';
     const { topic, partition } = log;
     const fields = { topic, partition, heldBatches, heldMs, reason: behind.map(({ reason }) => reason).join('; ') };
     const remedy = 'Let that replica catch up and compact, or reassign it to another broker.';
-    if (heldMs <= MAX_QUIET_HOLD_MS) this.#logger.info(message, fields);
+    if (heldMs <= MAX_QUIET_RETENTION_MS) this.#logger.info(message, fields);
     else this.#logger.warn(message, { ...fields, remedy });
   }
 

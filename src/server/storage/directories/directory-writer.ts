@@ -238,7 +238,7 @@ export class DirectoryWriter {
     if (job?.kind !== 'write' || !(job.file instanceof DirectoryFile)) return job;
     const { changes } = this.#options.files!;
     if (changes.failureOf(job.file.known.path) !== undefined) return undefined;
-    return changes.holdsBack(job.file.known.path) ? 'held back' : { ...job, file: job.file.direct! };
+    return changes.blocks(job.file.known.path) ? 'held back' : { ...job, file: job.file.direct! };
   }
 
   /** Returns false if no job has finished. `finish` may call this again. */

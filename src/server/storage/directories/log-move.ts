@@ -18,7 +18,7 @@ const FLUSH_INTERVAL_BYTES = 64 * 2 ** 20;
  * How long the final step may block writes. It doubles after each failed attempt, so that a move to a slow disk also
  * completes.
  */
-const HOLD: Backoff = { firstMs: 2000, maxMs: 16_000 };
+const WRITE_BLOCK_LIMIT: Backoff = { firstMs: 2000, maxMs: 16_000 };
 
 export interface LogMoveParts {
   readonly current: Log;
@@ -89,7 +89,7 @@ export class LogMove {
       if (this.#cancelled) return;
       const completed = this.#complete(onComplete);
       const ended = Promise.race([Promise.allSettled([completed]), this.#cancellation]);
-      writes.blockUntil(withTimeout(clock, backoffMs(HOLD, attempt), ended));
+      writes.blockUntil(withTimeout(clock, backoffMs(WRITE_BLOCK_LIMIT, attempt), ended));
       if (await completed) return;
     }
   }

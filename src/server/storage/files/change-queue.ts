@@ -281,7 +281,7 @@ export class ChangeQueue {
   }
 
   /** Whether work on `path` must wait for a pending change. Work on the root waits for all. */
-  holdsBack(path: string): boolean {
+  blocks(path: string): boolean {
     return this.#lastNumberOf(path) > this.endedCount;
   }
 

@@ -324,7 +324,7 @@ export class DirectoryFiles implements FileSystem, FileOwner {
 
   async removeAsync(path: string): Promise<void> {
     this.known.remove(path);
-    if (this.changes.holdsBack(path)) {
+    if (this.changes.blocks(path)) {
       await this.changes.beforeRemoval(path, (stored) => stored === path || this.#isOldestSegment(stored));
     }
     this.#assertUsable(path);

@@ -133,9 +133,9 @@ export class ThreadedWrites {
         if (!this.#checkAppend(result)) return this.#owner.drop();
         assert(segment === segments.active, 'the log does not roll during a job');
         this.#skipsIndexes = false;
-        segment.holdIndexEntries(true);
+        segment.deferIndexEntries(true);
         this.#owner.onStagedWritten(length);
-        segment.holdIndexEntries(false);
+        segment.deferIndexEntries(false);
       },
     };
   }

@@ -71,7 +71,7 @@ test('every modification marks the index as dirty, but a no-op truncation or cle
 
 test('an fsync first writes the entries that are only in memory', async () => {
   const { index, fileSystem } = indexOf([]);
-  index.file.holdsEntries = true;
+  index.file.defersEntries = true;
   index.append(ENTRIES[0]!);
   await index.sync();
   assert.equal(fileSystem.sizeOf(PATH), ENTRY_BYTES);

@@ -21,7 +21,7 @@ export class EntryFile {
   /** The file was changed since the last sync. */
   isDirty = false;
   /** New entries stay in memory, because the caller writes them in a thread: see `unwritten`. */
-  holdsEntries = false;
+  defersEntries = false;
   readonly #memory: IndexMemory;
   /** Length of the file. */
   #written: number;
@@ -172,10 +172,10 @@ export class EntryFile {
     this.#tail = larger;
   }
 
-  /** Writes the tail to the file, unless it `holdsEntries`. */
+  /** Writes the tail to the file, unless it `defersEntries`. */
   tryFlush(): void {
     try {
-      if (!this.holdsEntries) this.flush();
+      if (!this.defersEntries) this.flush();
     } catch {
       // The records are written, so a full disk must not fail the append. The entries stay in memory until the flush at
       // the next roll or close, which reports an error.

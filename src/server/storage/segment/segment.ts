@@ -404,11 +404,11 @@ export class Segment {
     this.timeIndex.append(timestamp, offset);
   }
 
-  /** See `EntryFile.holdsEntries`. */
-  holdIndexEntries(holds: boolean): void {
-    this.offsetIndex.file.holdsEntries = holds;
-    this.timeIndex.file.holdsEntries = holds;
-    this.transactionIndex.file.holdsEntries = holds;
+  /** See `EntryFile.defersEntries`. */
+  deferIndexEntries(defers: boolean): void {
+    this.offsetIndex.file.defersEntries = defers;
+    this.timeIndex.file.defersEntries = defers;
+    this.transactionIndex.file.defersEntries = defers;
   }
 
   get hasDirtyIndexes(): boolean {

@@ -168,7 +168,7 @@ async function waitForJobs({ services, request, context, ledger, queries }: Call
   if (!memory.tryTake(bytes, 'low')) return;
   let stops: ((() => void) | undefined)[] = [];
   const woken = new Promise<void>((wake) => {
-    stops = [ledger.watch(offsets, wake), cancellation.onCancel(wake), connection.onHeldBack?.(wake)];
+    stops = [ledger.watch(offsets, wake), cancellation.onCancel(wake), connection.onBlocked?.(wake)];
   });
   await withTimeout(services.clock, Math.min(request.maxWaitMs, MAX_JOB_WAIT_MS), woken);
   for (const stop of stops) stop?.();

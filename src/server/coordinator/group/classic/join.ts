@@ -64,7 +64,7 @@ export function joinGroup(
     return EMPTY_RESULT;
   }
   const group = known ?? createGroup(context, groupId);
-  const held = known === undefined ? new HeldResponse(respond) : undefined;
+  const held = known === undefined ? new DeferredResponse(respond) : undefined;
   const join: JoinContext = {
     context,
     group,
@@ -87,7 +87,7 @@ export function joinGroup(
  * Delays the response to the first member of a group until the group's record is written. Otherwise a failed write
  * would leave the client with an unknown member id, and many clients then ask for a new id without a backoff.
  */
-class HeldResponse {
+class DeferredResponse {
   #response: JoinGroupResponse | undefined;
   #isReleased = false;
   readonly #send: (response: JoinGroupResponse) => void;
@@ -125,7 +125,7 @@ function createGroup(context: GroupContext, groupId: string): ClassicGroup {
  */
 function writeNewGroup(
   { context, group }: JoinContext,
-  held: HeldResponse,
+  held: DeferredResponse,
   replaced: Group | undefined,
 ): GroupResult<void> {
   const records = [...(replaced?.tombstones() ?? []), newGroupRecord(group)];
