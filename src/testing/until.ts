@@ -16,8 +16,8 @@ export interface UntilOptions {
 export const DEFAULT_WAIT_MS = 4000;
 
 /** Most waits end within a few event-loop turns. Longer ones poll less often. */
-const MAX_PAUSE_MS = 20;
-const PAUSE_SHARE = 0.1;
+const MAX_INTERVAL_MS = 20;
+const INTERVAL_SHARE = 0.1;
 
 /** Resolves when `problem` returns undefined. Rejects with REQUEST_TIMED_OUT, whose message has the last problem. */
 export async function until(
@@ -31,8 +31,8 @@ export async function until(
       const message = [`${seen} after ${timeoutMs} ms`, ...(hindrances?.() ?? [])].join('; ');
       throw new SluiceError('REQUEST_TIMED_OUT', message, { remedy });
     }
-    const pauseMs = Math.min(MAX_PAUSE_MS, waitedMs * PAUSE_SHARE);
-    if (pauseMs >= 1) await sleep(systemClock, pauseMs);
+    const intervalMs = Math.min(MAX_INTERVAL_MS, waitedMs * INTERVAL_SHARE);
+    if (intervalMs >= 1) await sleep(systemClock, intervalMs);
     else await new Promise<void>((resolve) => systemClock.afterTurn(resolve));
   }
 }

@@ -25,9 +25,9 @@ import type { FetchContext } from './position-recovery.ts';
  */
 const PROMPT_RESPONSE_MS = 50;
 /** The backoff between short fetches grows while they return no records. */
-const MIN_PAUSE_MS = 4;
-const MAX_PAUSE_MS = 100;
-const PAUSE_GROWTH = 1.25;
+const MIN_BACKOFF_MS = 4;
+const MAX_BACKOFF_MS = 100;
+const BACKOFF_GROWTH = 1.25;
 /** A long poll may take this much longer than `maxWaitMs`, even if the request timeout is shorter. */
 const LONG_POLL_MARGIN_MS = 5000;
 
@@ -152,8 +152,9 @@ function shortFetchDueAtMs(targets: readonly FetchTarget[]): number {
   let dueAtMs = Infinity;
   for (const { position } of targets) {
     const { shortFetches, requestedAtMs } = position;
-    const pauseMs = shortFetches === 0 ? 0 : Math.min(MAX_PAUSE_MS, MIN_PAUSE_MS * PAUSE_GROWTH ** (shortFetches - 1));
-    dueAtMs = Math.min(dueAtMs, requestedAtMs + pauseMs);
+    const backoffMs =
+      shortFetches === 0 ? 0 : Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS * BACKOFF_GROWTH ** (shortFetches - 1));
+    dueAtMs = Math.min(dueAtMs, requestedAtMs + backoffMs);
   }
   return dueAtMs;
 }

@@ -4,7 +4,7 @@ import { isBytes } from '../../common/base/bytes/is-bytes.ts';
 import type { Clock } from '../../common/base/clock.ts';
 import { parseDate } from '../../common/base/text/parse-date.ts';
 import type { Timestamp } from '../../common/base/units.ts';
-import { MAX_PAUSE_MS } from '../../common/protocol/apis/delivery-failure.ts';
+import { MAX_BACKOFF_MS } from '../../common/protocol/apis/delivery-failure.ts';
 import {
   FIRST_PRIORITY,
   LAST_PRIORITY,
@@ -66,7 +66,7 @@ export const shortText: Check = must(
 );
 
 const aValue = must('the job data (pass {} if there is none)', (value) => value !== undefined && value !== null);
-const pause = between(0, MAX_PAUSE_MS);
+const backoff = between(0, MAX_BACKOFF_MS);
 const multiplier = must(
   `a number from 1 to ${MAX_BACKOFF_MULTIPLIER}`,
   (value) => typeof value === 'number' && value >= 1 && value <= MAX_BACKOFF_MULTIPLIER,
@@ -78,8 +78,8 @@ const JOB_OPTIONS = {
   attempts: between(1, MAX_ATTEMPTS),
   backoff: either(
     'up to a day in milliseconds, or an object with delayMs',
-    pause,
-    fields<Backoff>({ delayMs: pause }, { multiplier, maxDelayMs: pause }),
+    backoff,
+    fields<Backoff>({ delayMs: backoff }, { multiplier, maxDelayMs: backoff }),
   ),
   headers: must(
     'an object or a list',

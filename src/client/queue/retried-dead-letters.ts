@@ -20,7 +20,7 @@ export interface RetriedJob extends TopicPartition {
 const MAX_CLOCK_SKEW_MS = 1000;
 const MAX_READ_DEAD_LETTERS = 100_000;
 /** The dead letter of a job that has just died may not be written yet. */
-const PAUSES_MS = [0, 50, 250, 1000];
+const BACKOFF_STEPS_MS = [0, 50, 250, 1000];
 
 /** Serializes calls, because concurrent progress updates would reject or overwrite each other. */
 const turns = new WeakMap<Cluster, Promise<void>>();
@@ -59,9 +59,9 @@ async function mark(cluster: Cluster, job: RetriedJob): Promise<void> {
 
 async function findDeadLetter(cluster: Cluster, place: TopicPartition, job: RetriedJob): Promise<Offset> {
   let left = MAX_READ_DEAD_LETTERS;
-  for (const pauseMs of PAUSES_MS) {
+  for (const backoffMs of BACKOFF_STEPS_MS) {
     if (left <= 0) break;
-    await sleep(cluster.dependencies.clock, pauseMs);
+    await sleep(cluster.dependencies.clock, backoffMs);
     await using reader = await PartitionReader.open(cluster, {
       partitions: [place],
       from: { timestamp: job.diedMs - MAX_CLOCK_SKEW_MS },

@@ -74,7 +74,7 @@ type Pending<T> = T | Promise<T>;
 type LoadedFile = { readonly schema: LoadedSchema; readonly bare: JsonDecoder };
 
 /** After a failure, the registry is not contacted for this long, so that each record does not wait for it in turn. */
-const REGISTRY_PAUSE_MS = 10_000;
+const REGISTRY_BACKOFF_MS = 10_000;
 
 export class RecordDecoder {
   readonly #cache: SchemaCache | undefined;
@@ -125,7 +125,7 @@ export class RecordDecoder {
       (thrown: unknown) => {
         const error = asSluiceError(thrown);
         if (this.#outage?.error !== error)
-          this.#outage = { error, untilMs: this.#clock.monotonicMs() + REGISTRY_PAUSE_MS };
+          this.#outage = { error, untilMs: this.#clock.monotonicMs() + REGISTRY_BACKOFF_MS };
         return { ...failure(frame, thrown), registryError: error };
       },
     );

@@ -22,7 +22,7 @@ export interface Acknowledgement extends AcknowledgedRange {
   readonly lock: RecordLock | undefined;
   readonly done: OnAcknowledged | undefined;
   /** Set when a release with a delay is first sent. */
-  readonly pauseEndMs?: number;
+  readonly backoffEndMs?: number;
 }
 
 /** Tells a leader which jobs the member holds. The leader renews those locks and releases the member's other locks. */
@@ -188,7 +188,7 @@ export class LockedPartition implements SharedPartition, LockOwner {
     const waiting = this.#renewals.length > 0 ? this.#renewals : this.#finished;
     const taken = this.#repeated.shift() ?? waiting.splice(0, countForRequest(waiting));
     for (let at = 0; at < taken.length; at++)
-      if ((taken[at]!.failure?.pauseMs ?? 0) > 0) taken[at] = withPauseFrom(nowMs, taken[at]!);
+      if ((taken[at]!.failure?.pauseMs ?? 0) > 0) taken[at] = withBackoffFrom(nowMs, taken[at]!);
     this.#inFlight.add(taken);
     return taken;
   }
@@ -310,8 +310,8 @@ function fail(acknowledgements: readonly Acknowledgement[], why: string, cause: 
 }
 
 /** A retry carries only the remaining delay, so that the job is due at the same time whichever request is applied. */
-function withPauseFrom(nowMs: number, acknowledgement: Acknowledgement): Acknowledgement {
-  const { failure, pauseEndMs } = acknowledgement;
-  if (pauseEndMs === undefined) return { ...acknowledgement, pauseEndMs: nowMs + failure!.pauseMs };
-  return { ...acknowledgement, failure: { ...failure!, pauseMs: Math.max(0, Math.ceil(pauseEndMs - nowMs)) } };
+function withBackoffFrom(nowMs: number, acknowledgement: Acknowledgement): Acknowledgement {
+  const { failure, backoffEndMs } = acknowledgement;
+  if (backoffEndMs === undefined) return { ...acknowledgement, backoffEndMs: nowMs + failure!.pauseMs };
+  return { ...acknowledgement, failure: { ...failure!, pauseMs: Math.max(0, Math.ceil(backoffEndMs - nowMs)) } };
 }

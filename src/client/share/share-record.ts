@@ -1,5 +1,5 @@
 /** A record of a share consumer, with the methods that acknowledge it. */
-import { MAX_PAUSE_MS } from '../../common/protocol/apis/delivery-failure.ts';
+import { MAX_BACKOFF_MS } from '../../common/protocol/apis/delivery-failure.ts';
 import type { RecordCursor } from '../../common/records/record-cursor.ts';
 import { type Check, checked, fields, must, optional, text } from '../base/arguments.ts';
 import type { FetchedBatch } from '../consumer/fetched-batch.ts';
@@ -19,8 +19,8 @@ export interface ReleaseOptions extends RejectOptions {
 }
 
 const pause: Check = must(
-  `a number from 0 to ${MAX_PAUSE_MS}`,
-  (value) => typeof value === 'number' && value >= 0 && value <= MAX_PAUSE_MS,
+  `a number from 0 to ${MAX_BACKOFF_MS}`,
+  (value) => typeof value === 'number' && value >= 0 && value <= MAX_BACKOFF_MS,
 );
 const releaseOptions = optional(fields<ReleaseOptions>({}, { reason: text, delayMs: pause }));
 

@@ -80,13 +80,13 @@ export class MetricsPusher<Counters extends Record<keyof Counters, number>> {
 
   #schedule(delayMs: number): void {
     if (this.#isStopped || this.#cluster.closing.aborted) return;
-    const run = async (): Promise<void> => this.#schedule(await this.#exchange().catch(() => this.#nextPauseMs()));
+    const run = async (): Promise<void> => this.#schedule(await this.#exchange().catch(() => this.#nextDelayMs()));
     this.#timer = this.#cluster.dependencies.clock.after(delayMs + TIMER_MARGIN_MS, run, { keepsProcessAlive: false });
   }
 
-  #nextPauseMs(): number {
-    const pauseMs = backoffMs(BACKOFF, ++this.#failures);
-    return pauseMs;
+  #nextDelayMs(): number {
+    const delayMs = backoffMs(BACKOFF, ++this.#failures);
+    return delayMs;
   }
 
   /** Sends the request that is due, and resolves with the time until the next one. */
@@ -95,7 +95,7 @@ export class MetricsPusher<Counters extends Record<keyof Counters, number>> {
     if (this.#connection?.usable !== true) {
       this.#connection = this.#cluster.openConnections().find(({ versions }) => versions.serves(pushTelemetry));
     }
-    if (this.#connection === undefined) return this.#nextPauseMs();
+    if (this.#connection === undefined) return this.#nextDelayMs();
     if (this.#subscription === undefined) return this.#subscribe(this.#connection);
     const errorCode = await this.#push(this.#connection, this.#subscription);
     if (errorCode !== ErrorCode.NONE) return this.#onError(errorCode);

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const TIMEOUT_MS = 60_000;
-const MAX_PAUSE_MS = 100;
+const MAX_INTERVAL_MS = 100;
 
 export interface WaitOptions {
   readonly timeoutMs?: number;
@@ -42,7 +42,7 @@ function isRemovedWhileListed(error: unknown): boolean {
 /** Repeats `attempt` until it does not throw, and rejects with its last error if it never succeeds. */
 export async function eventually<T>(attempt: () => Promise<T>, options: WaitOptions = {}): Promise<T> {
   const settle = async () => (await Promise.allSettled([attempt()]))[0];
-  const result = await poll(settle, ({ status }) => status === 'fulfilled', { pauseMs: MAX_PAUSE_MS, ...options });
+  const result = await poll(settle, ({ status }) => status === 'fulfilled', { pauseMs: MAX_INTERVAL_MS, ...options });
   if (result.status === 'rejected') throw result.reason;
   return result.value;
 }
@@ -58,7 +58,7 @@ export async function poll<T>(
   for (let waitedMs = 0; ; ) {
     const value = await read();
     if (accepts(value) || waitedMs >= timeoutMs) return value;
-    const nextMs = pauseMs ?? Math.min(MAX_PAUSE_MS, Math.max(1, Math.floor(waitedMs / 10)));
+    const nextMs = pauseMs ?? Math.min(MAX_INTERVAL_MS, Math.max(1, Math.floor(waitedMs / 10)));
     await sleep(nextMs);
     waitedMs += nextMs;
   }

@@ -1,7 +1,7 @@
 /** The headers that carry a job's options. Any producer may set them. */
 import { isUtf8 } from 'node:buffer';
 import type { Offset, Timestamp } from '../base/units.ts';
-import { MAX_PAUSE_MS } from '../protocol/apis/delivery-failure.ts';
+import { MAX_BACKOFF_MS } from '../protocol/apis/delivery-failure.ts';
 import {
   DEFAULT_PRIORITY,
   FIRST_PRIORITY,
@@ -86,7 +86,7 @@ const FORMATS: readonly {
   },
   {
     header: JOB_BACKOFF_HEADER,
-    rule: `DELAY,MULTIPLIER,MAX such as 1000,2,60000, with at most ${MAX_PAUSE_MS} ms and a multiplier from 1 to ${MAX_BACKOFF_MULTIPLIER}`,
+    rule: `DELAY,MULTIPLIER,MAX such as 1000,2,60000, with at most ${MAX_BACKOFF_MS} ms and a multiplier from 1 to ${MAX_BACKOFF_MULTIPLIER}`,
     isValid: (bytes, from, to) => parseBackoff(bytes.toString('latin1', from, to)) !== undefined,
   },
 ];
@@ -195,7 +195,7 @@ function parseBackoff(text: string): JobBackoff | undefined {
   if (!/^\d+,\d+(?:\.\d+)?,\d+$/.test(text)) return undefined;
   const [delayMs, multiplier, maxDelayMs] = text.split(',').map(Number) as [number, number, number];
   const isValid =
-    Math.max(delayMs, maxDelayMs) <= MAX_PAUSE_MS && multiplier >= 1 && multiplier <= MAX_BACKOFF_MULTIPLIER;
+    Math.max(delayMs, maxDelayMs) <= MAX_BACKOFF_MS && multiplier >= 1 && multiplier <= MAX_BACKOFF_MULTIPLIER;
   return isValid ? { delayMs, multiplier, maxDelayMs } : undefined;
 }
 

@@ -57,7 +57,7 @@ const REPLICA_BYTES = 9000;
 const LOW_PRIORITY_SHARE = 0.75;
 const RECOUNT_MS = 1000;
 /** A recount takes at most a twentieth of the time. */
-const RECOUNT_PAUSE_FACTOR = 20;
+const RECOUNT_INTERVAL_FACTOR = 20;
 /** A recount lets other work run after this much state, or after a thousand parts. A smaller one ends at once, even in a busy turn. */
 const SLICE_BYTES = 4 * 2 ** 20;
 const MIN_PART_BYTES = SLICE_BYTES / 1000;
@@ -210,7 +210,7 @@ export class StateLimit {
         const { done, value } = parts.next();
         if (done === true) {
           this.#usedBytes += totalBytes - bytesBefore;
-          this.#nextRecountMs = startMs + Math.max(RECOUNT_MS, workMs * RECOUNT_PAUSE_FACTOR);
+          this.#nextRecountMs = startMs + Math.max(RECOUNT_MS, workMs * RECOUNT_INTERVAL_FACTOR);
           return;
         }
         totalBytes += value;

@@ -90,8 +90,8 @@ const PING_SLACK = 0.75;
 const MAX_TICK_MS = 500;
 const TICKS_PER_TIMEOUT = 12;
 /** The backoff after every server has been tried without success. */
-const MIN_PAUSE_MS = 50;
-const MAX_PAUSE_MS = 500;
+const MIN_BACKOFF_MS = 50;
+const MAX_BACKOFF_MS = 500;
 const CLOSE_TIMEOUT_MS = 1000;
 /**
  * How long a problem must last before it is reported, which allows for a ZooKeeper leader election or server startup.
@@ -99,7 +99,7 @@ const CLOSE_TIMEOUT_MS = 1000;
 const MIN_UNREACHABLE_MS = 3000;
 const MIN_BEHIND_MS = 3000;
 const CHECK_TIMEOUT_MS = 1000;
-const CHECK_PAUSE_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 const MAX_XID = 2 ** 31 - 1;
 
 interface Request {
@@ -545,12 +545,12 @@ class Session implements ZooKeeper {
     }
     const allFailed = this.#failures > 0 && this.#failures % this.#servers.length === 0;
     if (allFailed && this.#lastZxid > 0) void this.#checkForLostData();
-    const pauseMs = allFailed ? MIN_PAUSE_MS + this.#dependencies.random.below(MAX_PAUSE_MS - MIN_PAUSE_MS) : 0;
+    const backoffMs = allFailed ? MIN_BACKOFF_MS + this.#dependencies.random.below(MAX_BACKOFF_MS - MIN_BACKOFF_MS) : 0;
     const reconnect = (): void => {
       this.#retry = undefined;
       this.#connectNext();
     };
-    this.#retry = this.#clock.after(pauseMs, reconnect);
+    this.#retry = this.#clock.after(backoffMs, reconnect);
     if (wasConnected) this.#setState('connecting');
   }
 
@@ -569,7 +569,7 @@ class Session implements ZooKeeper {
     const allowNextCheck = (): void => {
       this.#isChecking = false;
     };
-    this.#clock.after(CHECK_PAUSE_MS, allowNextCheck, { keepsProcessAlive: false });
+    this.#clock.after(CHECK_INTERVAL_MS, allowNextCheck, { keepsProcessAlive: false });
   }
 
   /** Rejects all requests in flight. Rejects the queued ones, too, if `queuedReason` is given. */

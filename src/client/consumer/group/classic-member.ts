@@ -145,7 +145,7 @@ export class ClassicMember implements GroupMembership {
     while (this.#isActive()) {
       try {
         // A single rejection is normal, for example when another member joins at the same time.
-        if (this.#rejections > 1) await this.#pause(this.#rejections - 1);
+        if (this.#rejections > 1) await this.#backOff(this.#rejections - 1);
         if (!this.#isActive()) return;
         await this.#rebalance();
         this.#failures = 0;
@@ -154,7 +154,7 @@ export class ClassicMember implements GroupMembership {
         if (!this.#isActive()) return;
         if (isFinal(error)) return this.#fail(error);
         this.state = nextState(this.state, 'rejoin');
-        await this.#pause(++this.#failures);
+        await this.#backOff(++this.#failures);
       }
     }
   }
@@ -167,7 +167,7 @@ export class ClassicMember implements GroupMembership {
     return this.state !== 'inactive' && this.state !== 'closed' && this.#currentStart === this.#starts;
   }
 
-  async #pause(failures: number): Promise<void> {
+  async #backOff(failures: number): Promise<void> {
     const { loopBackoff, dependencies } = this.#cluster;
     const delayMs = backoffMs(loopBackoff, failures, dependencies.random);
     await sleep(dependencies.clock, delayMs, { signals: [this.#stop.signal] });

@@ -30,7 +30,7 @@ const LEVELS: Readonly<Record<LogLevel, LevelName>> = {
   silent: 'OFF',
 };
 const STANDARD_ERROR = 2;
-const FULL_PIPE_PAUSE_MS = 10;
+const FULL_PIPE_BACKOFF_MS = 10;
 
 /**
  * Logs to stderr, because stdout is reserved for data: plain text on a terminal, JSON lines otherwise. It avoids a
@@ -99,7 +99,7 @@ function writeLine(line: string): void {
       const code = systemErrorCode(error);
       if (code === 'EPIPE') return;
       if (code !== 'EAGAIN' && code !== 'EBUSY') throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_PAUSE_MS);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_BACKOFF_MS);
     }
   }
 }

@@ -31,9 +31,9 @@ export async function retry<Result>(
     } catch (error) {
       failures++;
       if (!rules.shouldRetry(error, failures) || failures >= maxAttempts) throw error;
-      const pauseMs = typeof backoff === 'number' ? backoff : backoffMs(backoff, failures, random);
-      if (clock.monotonicMs() + pauseMs >= deadlineMs) throw error;
-      await sleep(clock, pauseMs, rules);
+      const delayMs = typeof backoff === 'number' ? backoff : backoffMs(backoff, failures, random);
+      if (clock.monotonicMs() + delayMs >= deadlineMs) throw error;
+      await sleep(clock, delayMs, rules);
     }
   }
 }

@@ -2,7 +2,7 @@ import { bool, int32, string, struct } from '../schema.ts';
 import { SLUICE_TAG } from '../sluice-tag.ts';
 
 /** Longer backoffs are rejected. A record that is backing off stays in its partition leader's memory. */
-export const MAX_PAUSE_MS = 24 * 60 * 60 * 1000;
+export const MAX_BACKOFF_MS = 24 * 60 * 60 * 1000;
 /** The broker truncates longer reasons. */
 export const MAX_REASON_LENGTH = 1000;
 export const MAX_STACK_LENGTH = 2000;

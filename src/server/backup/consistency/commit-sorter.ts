@@ -11,7 +11,7 @@ export type Ends = ReadonlyMap<string, { readonly offset: Offset }>;
 type NamedCommit = Commit & { readonly name: string };
 
 /** The gap assumed to follow a producer's last marker. */
-const LAST_PAUSE_MS = 25;
+const LAST_GAP_MS = 25;
 
 export class CommitSorter {
   readonly #before: Ends;
@@ -51,7 +51,7 @@ export class CommitSorter {
           each.epoch === epoch && isBelow(this.#after, name, firstOffset) && early.some((other) => other.name !== name),
       );
       if (unclear.length > 0) isCertain = false;
-      const counted = beforePause(early, rest, unclear);
+      const counted = beforeGap(early, rest, unclear);
       for (const commit of rest)
         if (!counted.includes(commit)) getOrCreate(undone, commit.name, () => []).push(commit.offset);
     }
@@ -63,19 +63,19 @@ export class CommitSorter {
  * A transaction's markers are written together, so the first long gap between a producer's markers ends the
  * transaction.
  */
-function beforePause(early: readonly Commit[], late: readonly Commit[], unclear: readonly Commit[]): Commit[] {
+function beforeGap(early: readonly Commit[], late: readonly Commit[], unclear: readonly Commit[]): Commit[] {
   const sorted = late.toSorted((left, right) => left.timestamp - right.timestamp);
   let time = early.reduce((most, each) => Math.max(most, each.timestamp), 0);
-  const pauses: number[] = [];
+  const gaps: number[] = [];
   for (const commit of [...sorted, undefined]) {
-    pauses.push(commit === undefined ? LAST_PAUSE_MS : Math.max(0, commit.timestamp - time));
+    gaps.push(commit === undefined ? LAST_GAP_MS : Math.max(0, commit.timestamp - time));
     if (commit === undefined || !unclear.includes(commit)) break;
     time = Math.max(time, commit.timestamp);
   }
-  const longest = Math.max(...pauses);
+  const longest = Math.max(...gaps);
   return sorted.slice(
     0,
-    pauses.findIndex((pause) => pause >= Math.min(longest, Math.max(longest / 2, LAST_PAUSE_MS))),
+    gaps.findIndex((gap) => gap >= Math.min(longest, Math.max(longest / 2, LAST_GAP_MS))),
   );
 }
 

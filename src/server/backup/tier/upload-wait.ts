@@ -11,8 +11,8 @@ import type { ClusterJob } from '../job.ts';
 const MAX_WAITING_BYTES = 4 * 2 ** 30;
 /** Each check queries all brokers, so several small segments share one check. */
 const CHECKS_PER_LIMIT = 64;
-const FIRST_PAUSE_MS = 50;
-const MAX_PAUSE_MS = 2000;
+const FIRST_BACKOFF_MS = 50;
+const MAX_BACKOFF_MS = 2000;
 
 export class UploadWait {
   readonly #job: ClusterJob;
@@ -35,11 +35,11 @@ export class UploadWait {
     this.#uncheckedBytes += segmentBytes;
     if (this.#uncheckedBytes < this.#maxWaitingBytes / CHECKS_PER_LIMIT) return;
     const describe = () => describeTieredStorage(cluster, { topics: this.#topics, signal });
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
+    for (let backoffMs = FIRST_BACKOFF_MS; ; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       const backlog = largeBacklog((await cluster.retrying(signal, describe)).partitions, this.#maxWaitingBytes);
       if (backlog === undefined) break;
       this.#tell(backlog);
-      await sleep(cluster.dependencies.clock, pauseMs, { signals: [signal] });
+      await sleep(cluster.dependencies.clock, backoffMs, { signals: [signal] });
       signal.throwIfAborted();
     }
     this.#uncheckedBytes = 0;

@@ -168,8 +168,8 @@ export class NodeConnector {
    */
   #recordFailedAttempt(to: Address, failure: LinkFailure, startMs: number): void {
     const failures = failure.cause === 'refused' ? 0 : (this.#problems.get(formatEndpoint(to))?.failures ?? 0) + 1;
-    const pauseMs = failures < 2 ? 0 : backoffMs(BACKOFF, failures - 1);
-    this.#remember(to, { ...failure, failures, nextAttemptMs: startMs + pauseMs });
+    const delayMs = failures < 2 ? 0 : backoffMs(BACKOFF, failures - 1);
+    this.#remember(to, { ...failure, failures, nextAttemptMs: startMs + delayMs });
   }
 
   #remember(to: Address, problem: Problem): void {

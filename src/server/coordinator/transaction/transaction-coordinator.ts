@@ -346,7 +346,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     const current = this.#shardOf(transactionalId)?.state.transactions.get(transactionalId);
     // If it is still prepared, the log has rejected its last record, or a newer coordinator has fenced this one.
     return current !== undefined && (isPrepared(current) || this.isRecovering(current.producerId))
-      ? this.#pause()
+      ? this.#backOff()
       : undefined;
   }
 
@@ -408,7 +408,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     transactionalId: string,
     partitions: PartitionsByTopic,
   ): Promise<boolean> {
-    for (; shard.phase === 'active'; await this.#pause()) {
+    for (; shard.phase === 'active'; await this.#backOff()) {
       const newProducerId = await this.#nextProducerId();
       if (newProducerId === undefined) continue;
       const errorCode = await shard.write<Code>(
@@ -430,7 +430,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     return false;
   }
 
-  #pause(): Promise<void> {
+  #backOff(): Promise<void> {
     return sleep(this.context.clock, RETRY_MS, { keepsProcessAlive: false });
   }
 

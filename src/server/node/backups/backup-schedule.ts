@@ -22,9 +22,9 @@ const OLD_BACKUP: ProblemKind = {
     'Backups need a reachable object store, a leader for each partition, and brokers that authenticate to each other as super users. Use sluice.backup.exclude.topics to skip topics, or sluice.backup.interval.ms=0 to disable backups.',
 };
 const CHECK_MS = 500;
-const MAX_RETRY_PAUSE_MS = 30_000;
+const MAX_RETRY_BACKOFF_MS = 30_000;
 /** Ensures that a broker that restarts more often than the backup interval still takes backups. */
-const MAX_FIRST_PAUSE_MS = 300_000;
+const MAX_FIRST_DELAY_MS = 300_000;
 const LATE_INTERVALS = 3;
 /** Time to release the lock, which the next broker would otherwise have to wait for. */
 const MAX_CLOSE_MS = 1000;
@@ -35,7 +35,7 @@ export class BackupSchedule implements Feature {
   #run: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
   /** When the broker or its last backup started. */
   #beganMs = 0;
-  #maxPauseMs = MAX_FIRST_PAUSE_MS;
+  #maxDelayMs = MAX_FIRST_DELAY_MS;
   /**
    * When the last backup was taken. Until the store has been checked, when this broker became responsible. Undefined
    * unless this broker is responsible.
@@ -93,8 +93,8 @@ export class BackupSchedule implements Feature {
       return;
     }
     this.#savedAt ??= clock.wallMs();
-    const pauseMs = Math.min(intervalMs(), this.#maxPauseMs);
-    if (this.#run !== undefined || clock.monotonicMs() - this.#beganMs < pauseMs) return;
+    const delayMs = Math.min(intervalMs(), this.#maxDelayMs);
+    if (this.#run !== undefined || clock.monotonicMs() - this.#beganMs < delayMs) return;
     this.#beganMs = clock.monotonicMs();
     const stop = new AbortController();
     this.#run = { stop, ended: this.#backUp(stop.signal) };
@@ -107,9 +107,9 @@ export class BackupSchedule implements Feature {
         this.#savedAt = cutAt;
       });
       this.#failing = undefined;
-      this.#maxPauseMs = Infinity;
+      this.#maxDelayMs = Infinity;
     } catch (error) {
-      this.#maxPauseMs = MAX_RETRY_PAUSE_MS;
+      this.#maxDelayMs = MAX_RETRY_BACKOFF_MS;
       this.#failing = { sinceMs: this.#failing?.sinceMs ?? this.#beganMs, failure: failureOf(error) };
     }
     this.#run = undefined;

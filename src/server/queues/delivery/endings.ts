@@ -2,7 +2,7 @@
 import type { Timestamp } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
-import { type Failure, pauseAfterMs } from '../group-partition/delivery-rules.ts';
+import { backoffAfterMs, type Failure } from '../group-partition/delivery-rules.ts';
 import type { JobChange, JobRow } from '../jobs/ledger-types.ts';
 
 export interface Ending extends Omit<Failure, 'kind'> {
@@ -31,9 +31,9 @@ export function changeFor(row: JobRow, ending: Ending, settings: ShareGroupSetti
   const attempts = row.attempts + (counts ? 1 : 0);
   if (kind === 'rejected' || (counts && isLast))
     return { state: JobState.archiving, attempts, losses, timeMs: nowMs, reason };
-  const pauseMs = ending.pauseMs ?? (counts ? backoffMs(row, settings) : 0);
+  const delayMs = ending.pauseMs ?? (counts ? backoffMs(row, settings) : 0);
   // Add 1 ms because the wall clock is truncated to whole milliseconds.
-  return { state: JobState.waiting, attempts, losses, timeMs: pauseMs > 0 ? nowMs + pauseMs + 1 : 0, reason };
+  return { state: JobState.waiting, attempts, losses, timeMs: delayMs > 0 ? nowMs + delayMs + 1 : 0, reason };
 }
 
 function lossesAfter({ losses, attempts, keyHash }: JobRow, { kind, pauseMs }: Ending): number {
@@ -51,5 +51,5 @@ function backoffMs({ attempts, backoff }: JobRow, settings: ShareGroupSettings):
     retryBackoffMultiplier: backoff.multiplier,
     retryBackoffMaxMs: backoff.maxDelayMs,
   };
-  return pauseAfterMs(attempts + 1, own ?? settings);
+  return backoffAfterMs(attempts + 1, own ?? settings);
 }

@@ -1,7 +1,7 @@
 /** Acknowledgement batches for one partition of a request, and their validation. */
 
 import type { Offset } from '../../../common/base/units.ts';
-import { MAX_PAUSE_MS } from '../../../common/protocol/apis/delivery-failure.ts';
+import { MAX_BACKOFF_MS } from '../../../common/protocol/apis/delivery-failure.ts';
 import type { JobDetails } from '../../../common/protocol/apis/queue-tags.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
@@ -65,8 +65,8 @@ function problemOf(batch: AcknowledgementBatch, isRenewal: boolean): string | un
     if (type === AcknowledgeType.renew && !isRenewal) return 'A request that renews locks must set IsRenewAck.';
   }
   const pauseMs = failure?.pauseMs ?? -1;
-  if (pauseMs < -1 || pauseMs > MAX_PAUSE_MS)
-    return `The retry delay must be between 0 and ${MAX_PAUSE_MS} ms, but was ${pauseMs}.`;
+  if (pauseMs < -1 || pauseMs > MAX_BACKOFF_MS)
+    return `The retry delay must be between 0 and ${MAX_BACKOFF_MS} ms, but was ${pauseMs}.`;
   return undefined;
 }
 

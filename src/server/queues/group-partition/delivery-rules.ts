@@ -1,5 +1,5 @@
 /** The ways in which a delivery can fail, and the backoff before redelivery. */
-import { MAX_PAUSE_MS, MAX_REASON_LENGTH, MAX_STACK_LENGTH } from '../../../common/protocol/apis/delivery-failure.ts';
+import { MAX_BACKOFF_MS, MAX_REASON_LENGTH, MAX_STACK_LENGTH } from '../../../common/protocol/apis/delivery-failure.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import type { ByteQuota } from '../byte-quota.ts';
 import { type AcknowledgementBatch, AcknowledgeType } from './acknowledgement-batches.ts';
@@ -39,9 +39,9 @@ export function failureOf(type: number, { failure }: AcknowledgementBatch, quota
 type Backoff = Pick<ShareGroupSettings, 'retryBackoffMs' | 'retryBackoffMaxMs' | 'retryBackoffMultiplier'>;
 
 /** Returns the exponential backoff after delivery number `deliveryCount` has failed. */
-export function pauseAfterMs(deliveryCount: number, settings: Backoff): number {
+export function backoffAfterMs(deliveryCount: number, settings: Backoff): number {
   const { retryBackoffMs, retryBackoffMaxMs, retryBackoffMultiplier } = settings;
   if (retryBackoffMs === 0 || deliveryCount === 0) return 0;
   const grownMs = Math.round(retryBackoffMs * retryBackoffMultiplier ** (deliveryCount - 1));
-  return Math.min(grownMs, Math.max(retryBackoffMs, retryBackoffMaxMs), MAX_PAUSE_MS);
+  return Math.min(grownMs, Math.max(retryBackoffMs, retryBackoffMaxMs), MAX_BACKOFF_MS);
 }

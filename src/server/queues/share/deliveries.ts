@@ -7,7 +7,7 @@
 import { assert } from '../../../common/base/assert.ts';
 import type { Clock } from '../../../common/base/clock.ts';
 import type { Offset } from '../../../common/base/units.ts';
-import { MAX_PAUSE_MS } from '../../../common/protocol/apis/delivery-failure.ts';
+import { MAX_BACKOFF_MS } from '../../../common/protocol/apis/delivery-failure.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import { NO_DELIVERY_TIME, type StateBatch, type StoredShareState } from '../../coordinator/share/share-state-store.ts';
@@ -25,12 +25,12 @@ import {
 } from '../group-partition/acknowledgement-batches.ts';
 import { Alarm } from '../group-partition/alarm.ts';
 import {
+  backoffAfterMs,
   CLOSED,
   DISCONNECTED,
   EXPIRED,
   type Failure,
   failureOf,
-  pauseAfterMs,
 } from '../group-partition/delivery-rules.ts';
 import type { AcknowledgeOutcome, Member, SessionEnd } from '../group-partition/group-partition.ts';
 import { FailureHistory } from '../group-partition/queue-counts.ts';
@@ -67,7 +67,7 @@ export class Deliveries {
     this.#alarm = new Alarm(dependencies.clock, this.#expire);
     this.stateEpoch = stored.stateEpoch;
     this.deadLetters = dependencies.deadLetters;
-    this.window = new ShareWindow(startOffset, stored.stateBatches, (batch) => this.#storedPause(batch));
+    this.window = new ShareWindow(startOffset, stored.stateBatches, (batch) => this.#storedBackoff(batch));
     this.memory = new WindowMemory(this.window, dependencies.windowLimit);
     this.writer = new StateWriter(this.window, stored.startOffset, dependencies);
     const { deliveryCountLimit } = dependencies.settings();
@@ -85,11 +85,11 @@ export class Deliveries {
    * Kafka's share coordinator drops the backoff deadline. In that case the group's backoff restarts, so that it cannot
    * end early.
    */
-  #storedPause({ notBeforeMs = NO_DELIVERY_TIME, deliveryCount }: StateBatch): number {
+  #storedBackoff({ notBeforeMs = NO_DELIVERY_TIME, deliveryCount }: StateBatch): number {
     const { clock, settings } = this.#dependencies;
     const nowMs = clock.wallMs();
-    const untilMs = notBeforeMs === NO_DELIVERY_TIME ? nowMs + pauseAfterMs(deliveryCount, settings()) : notBeforeMs;
-    return untilMs > nowMs ? Math.min(untilMs, nowMs + MAX_PAUSE_MS + 1) : 0;
+    const untilMs = notBeforeMs === NO_DELIVERY_TIME ? nowMs + backoffAfterMs(deliveryCount, settings()) : notBeforeMs;
+    return untilMs > nowMs ? Math.min(untilMs, nowMs + MAX_BACKOFF_MS + 1) : 0;
   }
 
   /** Whether the partition can be unloaded without losing any state. */
@@ -177,11 +177,11 @@ export class Deliveries {
         this.#giveUp(range, failure);
         continue;
       }
-      const pauseMs = failure.pauseMs ?? pauseAfterMs(range.deliveryCount, settings);
+      const backoffMs = failure.pauseMs ?? backoffAfterMs(range.deliveryCount, settings);
       const isSuspect = failure.kind === 'unacknowledged' || (failure.kind === 'returned' && range.isSuspect);
       // Add 1 ms because the wall clock is truncated to whole milliseconds.
-      this.window.release(range, pauseMs > 0 ? nowMs + pauseMs + 1 : 0, isSuspect);
-      if (pauseMs > 0) this.#alarm.ringBy(clock.monotonicMs() + pauseMs + 1);
+      this.window.release(range, backoffMs > 0 ? nowMs + backoffMs + 1 : 0, isSuspect);
+      if (backoffMs > 0) this.#alarm.ringBy(clock.monotonicMs() + backoffMs + 1);
     }
   }
 
@@ -210,8 +210,8 @@ export class Deliveries {
 
   #setTimer(): void {
     const { clock } = this.#dependencies;
-    const pauseEndMs = this.window.earliestMs(RecordState.paused) - clock.wallMs() + clock.monotonicMs();
-    this.#alarm.ringBy(Math.min(this.window.earliestMs(RecordState.acquired), pauseEndMs));
+    const backoffEndMs = this.window.earliestMs(RecordState.paused) - clock.wallMs() + clock.monotonicMs();
+    this.#alarm.ringBy(Math.min(this.window.earliestMs(RecordState.acquired), backoffEndMs));
   }
 
   readonly #expire = (): void => {

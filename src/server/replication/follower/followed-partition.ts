@@ -11,7 +11,7 @@ const MIN_BACKOFF_MS = 50;
 /** The minimum time between two log messages with the same reason. */
 const LOG_INTERVAL_MS = 60_000;
 /** Long enough for producers to find a new leader. */
-const FULL_DISK_PAUSE_MS = 10_000;
+const FULL_DISK_BACKOFF_MS = 10_000;
 
 /** The state of fetching one partition from its leader, in one leader epoch. */
 export class FollowedPartition {
@@ -97,7 +97,7 @@ export class FollowedPartition {
     if (log.writer?.isStalled || log.writer?.isFull) return true;
     if (!log.space.isFull || this.partition.state.inSyncReplicas.includes(this.#brokerId)) return false;
     this.#fullSinceMs ??= nowMs;
-    return nowMs - this.#fullSinceMs < FULL_DISK_PAUSE_MS;
+    return nowMs - this.#fullSinceMs < FULL_DISK_BACKOFF_MS;
   }
 
   backOff(nowMs: number, maxBackoffMs: number): void {

@@ -8,7 +8,7 @@ import { rename } from 'node:fs/promises';
 import { systemErrorCode } from '../../../common/base/errors.ts';
 import { setTimeout } from '../../../common/base/real-timers.ts';
 
-const PAUSES_MS = process.platform === 'win32' ? [1, 5, 20, 50, 100, 300, 500] : [];
+const BACKOFF_STEPS_MS = process.platform === 'win32' ? [1, 5, 20, 50, 100, 300, 500] : [];
 const BUSY_ERRORS: readonly (string | undefined)[] = ['EPERM', 'EACCES', 'EBUSY'];
 
 export function renameWhenFree(from: string, to: string): void {
@@ -17,7 +17,7 @@ export function renameWhenFree(from: string, to: string): void {
       renameSync(from, to);
       return;
     } catch (error) {
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseOrThrow(error, attempt));
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, backoffOrThrow(error, attempt));
     }
   }
 }
@@ -27,13 +27,13 @@ export async function renameWhenFreeAsync(from: string, to: string): Promise<voi
     try {
       return await rename(from, to);
     } catch (error) {
-      await new Promise<void>((resolve) => setTimeout(resolve, pauseOrThrow(error, attempt)));
+      await new Promise<void>((resolve) => setTimeout(resolve, backoffOrThrow(error, attempt)));
     }
   }
 }
 
-function pauseOrThrow(error: unknown, attempt: number): number {
-  const pauseMs = PAUSES_MS[attempt];
-  if (pauseMs === undefined || !BUSY_ERRORS.includes(systemErrorCode(error))) throw error;
-  return pauseMs;
+function backoffOrThrow(error: unknown, attempt: number): number {
+  const backoffMs = BACKOFF_STEPS_MS[attempt];
+  if (backoffMs === undefined || !BUSY_ERRORS.includes(systemErrorCode(error))) throw error;
+  return backoffMs;
 }

@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../../common/base/clock.ts';
 import { IoBatch } from '../../../common/base/scheduling/io-batch.ts';
 
 /** Each expiry scans all waits, so scans are at least this far apart. */
-const MIN_PAUSE_MS = 1;
+const MIN_INTERVAL_MS = 1;
 export const NO_DEADLINE = -1;
 
 export interface Expiring {
@@ -71,7 +71,7 @@ export class Deadlines {
       else nextMs = Math.min(nextMs, atMs);
     }
     this.#timerMs = Number.POSITIVE_INFINITY;
-    if (due.length < this.#count) this.#startTimer(Math.max(nextMs, nowMs + MIN_PAUSE_MS));
+    if (due.length < this.#count) this.#startTimer(Math.max(nextMs, nowMs + MIN_INTERVAL_MS));
     for (const wait of due) {
       // Expiring one wait can complete another, whose owner may then reuse it.
       if (wait.deadlineIndex === NO_DEADLINE || this.#timesMs[wait.deadlineIndex]! > nowMs) continue;

@@ -9,14 +9,14 @@ import { type Point, type Sample, SERIES, type Series } from './frames.ts';
 
 export type Sampler = Pick<ClusterSampler, 'read'>;
 
-const MIN_PAUSE_MS = 1000;
+const MIN_INTERVAL_MS = 1000;
 /**
  * Clusters with many topics and groups are sampled less often. Together with `KEPT_MS`, this also caps memory at about
  * 25,000 rows.
  */
-const PAUSE_MS_PER_SERIES = 24;
+const INTERVAL_MS_PER_SERIES = 24;
 /** Likewise, back off when samples are slow to take, for example with many partitions. */
-const PAUSE_PER_MS = 20;
+const INTERVAL_PER_MS = 20;
 const IDLE_AFTER_MS = 60_000;
 const KEPT_MS = 600_000;
 /**
@@ -91,9 +91,9 @@ export class LiveSamples {
     // The fastest sample reflects the real cost. The others, and always the first, include waits for connections or a
     // busy machine.
     const fastestMs = Math.min(this.#clock.monotonicMs() - startedMs, earlierFastestMs ?? Number.POSITIVE_INFINITY);
-    const slowPauseMs = earlierFastestMs === undefined ? 0 : Math.min(IDLE_AFTER_MS, fastestMs * PAUSE_PER_MS);
-    const pauseMs = Math.max(MIN_PAUSE_MS, slowPauseMs, (sample?.size ?? 0) * PAUSE_MS_PER_SERIES);
-    this.#after(pauseMs, () => void this.#takeSample(sampler, fastestMs));
+    const slowIntervalMs = earlierFastestMs === undefined ? 0 : Math.min(IDLE_AFTER_MS, fastestMs * INTERVAL_PER_MS);
+    const intervalMs = Math.max(MIN_INTERVAL_MS, slowIntervalMs, (sample?.size ?? 0) * INTERVAL_MS_PER_SERIES);
+    this.#after(intervalMs, () => void this.#takeSample(sampler, fastestMs));
   }
 
   #after(delayMs: number, action: () => void): void {

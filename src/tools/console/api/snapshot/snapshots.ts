@@ -7,16 +7,16 @@ import { Sleeper } from '../../../../common/base/scheduling/waiting.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 
-const MIN_PAUSE_MS = 4000;
+const MIN_INTERVAL_MS = 4000;
 /** The second snapshot comes sooner, because rates need two. */
-const FIRST_PAUSE_MS = 1000;
+const FIRST_INTERVAL_MS = 1000;
 /** The refresh interval scales with the time a snapshot takes, which limits refreshing to about 1% of a core. */
-const PAUSE_PER_MS = 100;
+const INTERVAL_PER_MS = 100;
 /** Any time beyond this per partition or group is attributed to the network or a busy machine, not to CPU work. */
 const MAX_WORK_MS_PER_ITEM = 0.25;
-const MAX_PAUSE_MS = 60_000;
+const MAX_INTERVAL_MS = 60_000;
 /** Older snapshots are not reused, so lags and sizes are unknown until they are read again. */
-const MAX_REUSED_AGE_MS = 2 * MAX_PAUSE_MS;
+const MAX_REUSED_AGE_MS = 2 * MAX_INTERVAL_MS;
 /** An open page polls every few seconds. */
 const IDLE_AFTER_MS = 30_000;
 /** After this long, respond with a snapshot in which only the brokers and topics are fresh. */
@@ -156,11 +156,11 @@ export class Snapshots {
     // Waiting for a broker costs no CPU, and during an outage the pages must stay current.
     const tookMs = listed.silent.size > 0 ? 0 : this.#clock.monotonicMs() - startedMs;
     const workMs = Math.min(tookMs, countItems(this.#complete) * MAX_WORK_MS_PER_ITEM);
-    const pauseMs = previous === undefined ? FIRST_PAUSE_MS : Math.max(MIN_PAUSE_MS, workMs * PAUSE_PER_MS);
-    this.#schedule(Math.min(MAX_PAUSE_MS, pauseMs));
+    const intervalMs = previous === undefined ? FIRST_INTERVAL_MS : Math.max(MIN_INTERVAL_MS, workMs * INTERVAL_PER_MS);
+    this.#schedule(Math.min(MAX_INTERVAL_MS, intervalMs));
   }
 
-  #schedule(pauseMs: number): void {
+  #schedule(intervalMs: number): void {
     if (this.#isClosed) return;
     const next = (): void => {
       this.#timer = undefined;
@@ -168,7 +168,7 @@ export class Snapshots {
       // The next request reports the failure.
       this.#refresh().catch(() => undefined);
     };
-    this.#timer = this.#clock.after(pauseMs, next, { keepsProcessAlive: false });
+    this.#timer = this.#clock.after(intervalMs, next, { keepsProcessAlive: false });
   }
 }
 

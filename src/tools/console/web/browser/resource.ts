@@ -22,10 +22,10 @@ const DEFAULT_REFRESH_MS = 5000;
  * Slow requests are expensive for the brokers, so the refresh interval grows to this multiple of the request's
  * duration.
  */
-const PAUSE_FACTOR = 100;
+const INTERVAL_FACTOR = 100;
 /** For data that the server has cached, where request time is mostly network latency. */
 export const LIVE_REFRESH_MS = 1500;
-const LIVE_PAUSE_FACTOR = 10;
+const LIVE_INTERVAL_FACTOR = 10;
 const MAX_REFRESH_MS = 60_000;
 
 class Entry {
@@ -95,9 +95,9 @@ class Entry {
     const refreshMs = Math.min(...this.#intervals);
     // Stop polling while the tab is hidden.
     if (!Number.isFinite(refreshMs) || document.hidden) return;
-    const factor = refreshMs === LIVE_REFRESH_MS ? LIVE_PAUSE_FACTOR : PAUSE_FACTOR;
-    const pauseMs = Math.min(Math.min(...this.#requestMs) * factor, MAX_REFRESH_MS);
-    this.#timer = setTimeout(() => void this.load(), Math.max(refreshMs, pauseMs));
+    const factor = refreshMs === LIVE_REFRESH_MS ? LIVE_INTERVAL_FACTOR : INTERVAL_FACTOR;
+    const intervalMs = Math.min(Math.min(...this.#requestMs) * factor, MAX_REFRESH_MS);
+    this.#timer = setTimeout(() => void this.load(), Math.max(refreshMs, intervalMs));
   }
 }
 

@@ -1,12 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
 
-const PAUSE_MS = 200;
+const DEBOUNCE_MS = 200;
 
 /** Debounces a value, so that typing does not send a request per keystroke. */
 export function useSettled<T>(value: T): T {
   const [settled, setSettled] = useState(value);
   useEffect(() => {
-    const timer = setTimeout(() => setSettled(value), PAUSE_MS);
+    const timer = setTimeout(() => setSettled(value), DEBOUNCE_MS);
     return () => clearTimeout(timer);
   }, [value]);
   return settled;
