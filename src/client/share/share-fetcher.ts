@@ -380,7 +380,7 @@ export class ShareFetcher {
     await Promise.all([...sessions.map((each) => each.close(CLOSE_TIMEOUT_MS)), this.#leaving]);
     const { connectionName } = this.#settings;
     await Promise.all(
-      ['fetch', 'acknowledge'].map((lane) => this.#cluster.closeConnections(`${connectionName}-${lane}`)),
+      ['fetch', 'acknowledge'].map((purpose) => this.#cluster.closeConnections(`${connectionName}-${purpose}`)),
     );
   }
 }

@@ -64,7 +64,7 @@ export interface SessionHost {
   fail(error: unknown): void;
 }
 
-type Lane = 'fetch' | 'acknowledge';
+type ConnectionPurpose = 'fetch' | 'acknowledge';
 type Sent = Map<LockedPartition, Acknowledgement[]>;
 interface Request {
   readonly epoch: number;
@@ -98,9 +98,12 @@ export class ShareSession {
   readonly #broker: BrokerId;
   readonly #settings: SessionSettings;
   readonly #host: SessionHost;
-  readonly #connections: Record<Lane, BrokerConnection | undefined> = { fetch: undefined, acknowledge: undefined };
+  readonly #connections: Record<ConnectionPurpose, BrokerConnection | undefined> = {
+    fetch: undefined,
+    acknowledge: undefined,
+  };
   /** Whether each connection is connecting, waiting for a response, or backing off after a failure. */
-  readonly #isBusy: Record<Lane, boolean> = { fetch: false, acknowledge: false };
+  readonly #isBusy: Record<ConnectionPurpose, boolean> = { fetch: false, acknowledge: false };
   readonly #contact = new Contact();
   readonly #pace = new FetchPace();
   #isLingering = false;
@@ -246,25 +249,25 @@ export class ShareSession {
     }
   }
 
-  /** Whether a request can be sent immediately. If the lane has no connection, starts connecting. */
-  #isReady(lane: Lane): boolean {
-    if (this.#isBusy[lane]) return false;
-    if (this.#connections[lane]?.usable === true) return true;
-    void this.#occupy(lane, async () => {
-      const connection = await this.#cluster.connection(this.#broker, `${this.#settings.connectionName}-${lane}`);
+  /** Whether a request can be sent immediately. If there is no connection for this purpose, starts connecting. */
+  #isReady(purpose: ConnectionPurpose): boolean {
+    if (this.#isBusy[purpose]) return false;
+    if (this.#connections[purpose]?.usable === true) return true;
+    void this.#occupy(purpose, async () => {
+      const connection = await this.#cluster.connection(this.#broker, `${this.#settings.connectionName}-${purpose}`);
       requireShareGroups(connection);
       // Keep this connection authenticated, because the locks would be lost if it closed.
-      if (lane === 'fetch') connection.keepLoggedIn();
-      this.#connections[lane] = connection;
+      if (purpose === 'fetch') connection.keepLoggedIn();
+      this.#connections[purpose] = connection;
       this.#isOnSluice = isSluice(connection);
       return false;
     });
     return false;
   }
 
-  /** Marks a lane as busy during `work`, and during a backoff afterwards if `work` fails or resolves to true. */
-  async #occupy(lane: Lane, work: () => Promise<boolean>): Promise<void> {
-    this.#isBusy[lane] = true;
+  /** Marks a connection as busy during `work`, and during a backoff afterwards if `work` fails or resolves to true. */
+  async #occupy(purpose: ConnectionPurpose, work: () => Promise<boolean>): Promise<void> {
+    this.#isBusy[purpose] = true;
     let pauses = true;
     this.#contact.onAttempt(this.#cluster.dependencies.clock.monotonicMs());
     try {
@@ -277,7 +280,7 @@ export class ShareSession {
       this.#host.onUnreachable();
     }
     const free = (): void => {
-      this.#isBusy[lane] = false;
+      this.#isBusy[purpose] = false;
       this.#host.wakeUp();
     };
     if (!pauses) return free();
@@ -474,13 +477,14 @@ export class ShareSession {
       };
       // Send renewals on the fetch connection if it is free. A worker that is busy with long jobs does not fetch, so
       // the broker would otherwise close that connection as idle and release its locks.
-      const lane = body.isRenewAck && !this.#isBusy.fetch ? 'fetch' : 'acknowledge';
+      const purpose = body.isRenewAck && !this.#isBusy.fetch ? 'fetch' : 'acknowledge';
       this.#acknowledgeOverdueAtMs = this.#cluster.dependencies.clock.monotonicMs() + OVERDUE_MS;
-      const response = await this.#response(request, this.#connections[lane]!.request(shareAcknowledge, body)).finally(
-        () => {
-          this.#acknowledgeOverdueAtMs = Infinity;
-        },
-      );
+      const response = await this.#response(
+        request,
+        this.#connections[purpose]!.request(shareAcknowledge, body),
+      ).finally(() => {
+        this.#acknowledgeOverdueAtMs = Infinity;
+      });
       if (response.errorCode !== ErrorCode.NONE) return this.#onRejected(request, response);
       return this.#onAccepted(request, response.acquisitionLockTimeoutMs, (partition) =>
         findPartition(response.responses, partition),

@@ -1,7 +1,7 @@
 /**
- * The loop behind `run` and `runBatches`. Records that must stay in order, those of one partition or one key, form a queue
- * called a lane. Each lane runs one task at a time. A record counts as processed once its handler has resolved or it
- * has been written to the dead-letter topic, which gives at-least-once delivery.
+ * The loop behind `run` and `runBatches`. Records that must stay in order, those of one partition or one key, form a
+ * *key queue*. Each key queue runs one task at a time. A record counts as processed once its handler has
+ * resolved or it has been written to the dead-letter topic, which gives at-least-once delivery.
  *
  * `kafkajs/batch-runner.ts` is the equivalent for KafkaJS applications. Here the consumer tracks and commits processed
  * records, whereas there the handler gets whole batches and resolves offsets itself.
@@ -17,7 +17,7 @@ import type { ReceivedRecord } from '../consumer/received-record.ts';
 import type { HandedOver } from '../consumer/record-delivery.ts';
 import { BatchCopies } from './run/batch-copies.ts';
 import { BatchTask } from './run/batch-task.ts';
-import { LeadLimit, type MeasuredLane } from './run/lead-limit.ts';
+import { LeadLimit, type MeasuredKeyQueue } from './run/lead-limit.ts';
 import type { ErrorHandlingOptions, RunBatchesOptions, RunOptions } from './run/run-options.ts';
 import { RecordTask, type Task } from './run/task.ts';
 import { TaskProcessor } from './run/task-processor.ts';
@@ -60,7 +60,7 @@ export function runBatches<K, V>(
 const WAITING_PER_HANDLER = 4;
 const MAX_WAITING = 1000;
 
-interface Lane<Input> extends MeasuredLane {
+interface KeyQueue<Input> extends MeasuredKeyQueue {
   readonly id: unknown;
   readonly waiting: Task<Input>[];
 }
@@ -72,9 +72,12 @@ class HandlerRunner<K, V, Input> {
   readonly #processor: TaskProcessor<Input>;
   readonly #concurrency: number;
   readonly #isByKey: boolean;
-  readonly #lanes = new Map<unknown, Lane<Input>>();
-  /** Lanes without a running task: they wait for a free handler or for their batch to fill, or their partition is paused. */
-  #idleLanes: Lane<Input>[] = [];
+  readonly #keyQueues = new Map<unknown, KeyQueue<Input>>();
+  /**
+   * Key queues without a running task: they wait for a free handler or for their batch to fill, or their partition is
+   * paused.
+   */
+  #idleKeyQueues: KeyQueue<Input>[] = [];
   #running = 0;
   readonly #sleeper = new Sleeper();
   /** Set while a batch waits for more records. */
@@ -95,7 +98,10 @@ class HandlerRunner<K, V, Input> {
     this.#concurrency = options.concurrency ?? 1;
     this.#isByKey = options.order === 'key';
     const isLoopEnding = (): boolean => this.#isLoopOver || this.#failure !== undefined;
-    this.#processor = new TaskProcessor({ ...parts, isLoopEnding, onTransientFailure: this.#startLanesSoon }, options);
+    this.#processor = new TaskProcessor(
+      { ...parts, isLoopEnding, onTransientFailure: this.#startKeyQueuesSoon },
+      options,
+    );
     if (this.#isByKey) this.#leadLimit = new LeadLimit(parts.consumer.handled);
   }
 
@@ -104,11 +110,11 @@ class HandlerRunner<K, V, Input> {
     const { handled } = this.#consumer;
     const maxWaiting = this.#isByKey ? Math.min(MAX_WAITING, WAITING_PER_HANDLER * concurrency) : 0;
     const onIdle = (): void => {
-      if (this.#fillTimer !== undefined) this.#startLanesSoon();
+      if (this.#fillTimer !== undefined) this.#startKeyQueuesSoon();
     };
     handled.onChange = () => {
       this.#processor.scheduler.wakeAll();
-      this.#startLanesSoon();
+      this.#startKeyQueuesSoon();
     };
     handled.findCaller = () => this.#findCaller();
     try {
@@ -117,8 +123,8 @@ class HandlerRunner<K, V, Input> {
         () => this.#failure !== undefined,
         onIdle,
       )) {
-        this.#addToLane(next);
-        this.#startLanes();
+        this.#addToKeyQueue(next);
+        this.#startKeyQueues();
         while (this.#running >= concurrency && !handled.isAbandoned) await this.#nextChange();
       }
     } catch (error) {
@@ -127,7 +133,7 @@ class HandlerRunner<K, V, Input> {
       throw error;
     } finally {
       this.#isLoopOver = true;
-      this.#startLanes();
+      this.#startKeyQueues();
       while (this.#running > 0 && !handled.isAbandoned) await this.#nextChange();
       this.#consumer.stillWorking();
       await this.#processor.close();
@@ -148,61 +154,61 @@ class HandlerRunner<K, V, Input> {
     return this.#sleeper.sleep(this.#cluster.dependencies.clock, undefined);
   }
 
-  #addToLane(next: HandedOver<ReceivedRecord<K, V>>): void {
-    const id = this.#laneIdOf(next);
+  #addToKeyQueue(next: HandedOver<ReceivedRecord<K, V>>): void {
+    const id = this.#keyQueueIdOf(next);
     const task = this.#createTask(next);
-    const known = this.#lanes.get(id);
+    const known = this.#keyQueues.get(id);
     if (known !== undefined) {
       known.waiting.push(task);
       this.#leadLimit?.check(known);
       return;
     }
-    const lane = { id, waiting: [task], durationMs: undefined };
-    this.#lanes.set(id, lane);
-    this.#idleLanes.push(lane);
+    const queue = { id, waiting: [task], durationMs: undefined };
+    this.#keyQueues.set(id, queue);
+    this.#idleKeyQueues.push(queue);
   }
 
-  #laneIdOf({ record, handled }: HandedOver<ReceivedRecord<K, V>>): unknown {
+  #keyQueueIdOf({ record, handled }: HandedOver<ReceivedRecord<K, V>>): unknown {
     if (!this.#isByKey) return handled.delivered.assigned;
     const { topic, partition, rawKey } = record;
     return rawKey === null ? handled : `${topic} ${partition} ${rawKey.toString('latin1')}`;
   }
 
   /** For changes that a handler may cause, so that others start only after it has returned. */
-  readonly #startLanesSoon = (): void => queueMicrotask(() => this.#startLanes());
+  readonly #startKeyQueuesSoon = (): void => queueMicrotask(() => this.#startKeyQueues());
 
-  #startLanes(): void {
+  #startKeyQueues(): void {
     this.#fillTimer?.cancel();
     this.#fillTimer = undefined;
-    this.#idleLanes = this.#idleLanes.filter((lane) => !this.#advance(lane));
+    this.#idleKeyQueues = this.#idleKeyQueues.filter((queue) => !this.#advance(queue));
     this.#sleeper.wake();
   }
 
-  /** Returns false if the lane has to wait. */
-  #advance(lane: Lane<Input>): boolean {
+  /** Returns false if the key queue has to wait. */
+  #advance(queue: KeyQueue<Input>): boolean {
     const { handled, closing } = this.#consumer;
-    while (lane.waiting.length > 0) {
-      const task = lane.waiting[0]!;
+    while (queue.waiting.length > 0) {
+      const task = queue.waiting[0]!;
       const decision = handled.decide(task.handled, this.#failure !== undefined || closing.aborted);
       if (decision === 'start' && this.#running < this.#concurrency) {
         if (!this.#isFilled(task)) return false;
-        void this.#runTask(lane, this.#takeFrom(lane));
+        void this.#runTask(queue, this.#takeFrom(queue));
         return true;
       }
       // A rebalance must not wait for a handler that only the end of an outage would free.
       if (decision === 'start' && !(task.handled.isRevoked && this.#isBlockedByOutage())) return false;
       if (decision === 'wait' && !this.#isLoopOver) return false;
-      handled.giveUp(this.#takeFrom(lane).handled);
+      handled.giveUp(this.#takeFrom(queue).handled);
     }
-    this.#lanes.delete(lane.id);
+    this.#keyQueues.delete(queue.id);
     return true;
   }
 
   #isFilled(task: Task<Input>): boolean {
     const waitMs = task.fill();
     if (waitMs <= 0 || this.#isLoopOver) return true;
-    // Lanes are in the order of their deadlines.
-    this.#fillTimer ??= this.#cluster.dependencies.clock.after(Math.ceil(waitMs), () => this.#startLanes());
+    // Key queues are in the order of their deadlines.
+    this.#fillTimer ??= this.#cluster.dependencies.clock.after(Math.ceil(waitMs), () => this.#startKeyQueues());
     return false;
   }
 
@@ -213,13 +219,13 @@ class HandlerRunner<K, V, Input> {
     return this.#processor.scheduler.hasWaiting;
   }
 
-  #takeFrom(lane: Lane<Input>): Task<Input> {
-    const next = lane.waiting.shift()!;
-    this.#leadLimit?.check(lane);
+  #takeFrom(queue: KeyQueue<Input>): Task<Input> {
+    const next = queue.waiting.shift()!;
+    this.#leadLimit?.check(queue);
     return next;
   }
 
-  async #runTask(lane: Lane<Input>, task: Task<Input>): Promise<void> {
+  async #runTask(queue: KeyQueue<Input>, task: Task<Input>): Promise<void> {
     const { handled } = task;
     const consumer = this.#consumer;
     const { clock } = this.#cluster.dependencies;
@@ -230,22 +236,22 @@ class HandlerRunner<K, V, Input> {
       if (outcome === 'finished') {
         // The length of an outage says nothing about the speed of the handler.
         const sinceMs = handled.transientSinceMs === undefined ? handled.startedMs : handled.calledMs;
-        this.#leadLimit?.onFinished(lane, clock.monotonicMs() - sinceMs!);
+        this.#leadLimit?.onFinished(queue, clock.monotonicMs() - sinceMs!);
         consumer.handled.finish(handled);
       } else if (outcome === 'paused') {
         consumer.handled.putBack(handled);
-        lane.waiting.unshift(task);
+        queue.waiting.unshift(task);
       } else consumer.handled.giveUp(handled);
     } catch (error) {
       consumer.handled.giveUp(handled);
       this.#failure ??= { error };
       consumer.wakeLoop();
     }
-    // The next record of the lane starts without passing through the consumer's loop.
-    if (lane.waiting.length > 0 && consumer.budget.isSpent()) await consumer.budget.yield();
+    // The next record of the key queue starts without passing through the consumer's loop.
+    if (queue.waiting.length > 0 && consumer.budget.isSpent()) await consumer.budget.yield();
     this.#running--;
-    if (lane.waiting.length > 0) this.#idleLanes.push(lane);
-    else this.#lanes.delete(lane.id);
-    this.#startLanes();
+    if (queue.waiting.length > 0) this.#idleKeyQueues.push(queue);
+    else this.#keyQueues.delete(queue.id);
+    this.#startKeyQueues();
   }
 }

@@ -287,7 +287,7 @@ export class Balancer {
     if (id === this.#brokerId) return this.localLoad();
     const body = (version: number) => ({ wantsLoad: version >= 1 });
     const request = this.#dependencies.brokers.request(id, sluiceQuery, body, {
-      lane: 'load',
+      connectionClass: 'load',
       timeoutMs: LOAD_TIMEOUT_MS,
     });
     return (await request).disks;

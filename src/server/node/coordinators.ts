@@ -101,7 +101,7 @@ export function createCoordinators(
       writeMarkers: (leader, markers) =>
         leader === brokerId
           ? markerWriter.write(markers)
-          : nodes.brokers.request(leader, writeTxnMarkers, { markers }, { lane: 'markers' }),
+          : nodes.brokers.request(leader, writeTxnMarkers, { markers }, { connectionClass: 'markers' }),
     });
     return { topic, lookup, coordinator };
   });

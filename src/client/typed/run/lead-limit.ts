@@ -10,8 +10,8 @@ import type { HandledRecord, HandledRecords } from '../../consumer/handled-recor
 const MAX_CATCH_UP_MS = 3000;
 /** The assumed duration of a record until the first handler finishes. */
 const UNKNOWN_DURATION_MS = 1000;
-/** The minimum assumed duration until the lane's first record finishes, because a hot key may also be slow. */
-const MIN_NEW_LANE_DURATION_MS = 200;
+/** The minimum assumed duration until the key queue's first record finishes, because a hot key may also be slow. */
+const MIN_NEW_KEY_QUEUE_DURATION_MS = 200;
 /**
  * The minimum assumed duration, because a fast key may slow down or start failing after its records have been
  * overtaken.
@@ -19,7 +19,7 @@ const MIN_NEW_LANE_DURATION_MS = 200;
 const MIN_DURATION_MS = 100;
 const WEIGHT_OF_NEWEST = 1 / 8;
 
-export interface MeasuredLane {
+export interface MeasuredKeyQueue {
   readonly waiting: readonly { readonly handled: HandledRecord }[];
   /** The recent time for one of its records, with retries. */
   durationMs: number | undefined;
@@ -27,35 +27,35 @@ export interface MeasuredLane {
 
 export class LeadLimit {
   readonly #handled: HandledRecords;
-  /** The lanes that are too far behind, each with the record after which it holds its partition. */
-  readonly #holding = new Map<MeasuredLane, HandledRecord>();
+  /** The key queues that are too far behind, each with the record after which it holds its partition. */
+  readonly #holding = new Map<MeasuredKeyQueue, HandledRecord>();
   #durationMs: number | undefined;
 
   constructor(handled: HandledRecords) {
     this.#handled = handled;
   }
 
-  /** Call when the waiting records of a lane have changed. */
-  check(lane: MeasuredLane): void {
-    const isBehind = lane.waiting.length * this.#expectedMs(lane) > MAX_CATCH_UP_MS;
-    const holder = isBehind ? lane.waiting.at(-1)!.handled : undefined;
-    const former = this.#holding.get(lane);
+  /** Call when the waiting records of a key queue have changed. */
+  check(queue: MeasuredKeyQueue): void {
+    const isBehind = queue.waiting.length * this.#expectedMs(queue) > MAX_CATCH_UP_MS;
+    const holder = isBehind ? queue.waiting.at(-1)!.handled : undefined;
+    const former = this.#holding.get(queue);
     if (holder === former) return;
-    if (holder === undefined) this.#holding.delete(lane);
+    if (holder === undefined) this.#holding.delete(queue);
     else {
-      this.#holding.set(lane, holder);
+      this.#holding.set(queue, holder);
       this.#handled.changeHolds(holder, 1);
     }
     if (former !== undefined) this.#handled.changeHolds(former, -1);
   }
 
-  onFinished(lane: MeasuredLane, durationMs: number): void {
-    lane.durationMs = movingAverage(lane.durationMs, durationMs);
+  onFinished(queue: MeasuredKeyQueue, durationMs: number): void {
+    queue.durationMs = movingAverage(queue.durationMs, durationMs);
     this.#durationMs = movingAverage(this.#durationMs, durationMs);
     for (const each of this.#holding.keys()) this.check(each);
   }
 
-  #expectedMs({ durationMs = MIN_NEW_LANE_DURATION_MS }: MeasuredLane): number {
+  #expectedMs({ durationMs = MIN_NEW_KEY_QUEUE_DURATION_MS }: MeasuredKeyQueue): number {
     return Math.max(MIN_DURATION_MS, durationMs, this.#durationMs ?? UNKNOWN_DURATION_MS);
   }
 }

@@ -77,7 +77,12 @@ export class AddressTickets {
   async #askIssuer(ticket: AddressTicket): Promise<string | null> {
     const addressTicket = { ...ticket, isFromBroker: true };
     const response = await this.#brokers
-      .request(ticket.issuer, sluiceQuery, { addressTicket }, { lane: 'addressTickets', timeoutMs: REDEEM_TIMEOUT_MS })
+      .request(
+        ticket.issuer,
+        sluiceQuery,
+        { addressTicket },
+        { connectionClass: 'addressTickets', timeoutMs: REDEEM_TIMEOUT_MS },
+      )
       .catch(() => undefined);
     return response?.ticketAddress ?? null;
   }

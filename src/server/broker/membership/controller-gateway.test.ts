@@ -40,8 +40,13 @@ async function withGateway(
   let isConnected = false;
   const lanes: string[] = [];
   const controllers = {
-    request: async ({ port }: Address, api: { key: number }, body: object, { lane }: { lane: string }) => {
-      lanes.push(lane);
+    request: async (
+      { port }: Address,
+      api: { key: number },
+      body: object,
+      { connectionClass }: { connectionClass: string },
+    ) => {
+      lanes.push(connectionClass);
       const node = nodes.get(port);
       if (node === undefined) throw new SluiceError('BROKER_UNREACHABLE', 'no such node', { retriable: true });
       if (!isConnected) opened.push(port);

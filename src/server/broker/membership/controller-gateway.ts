@@ -19,7 +19,7 @@ import { decodeResponseFrame, encodeRequestFrame } from '../../../common/protoco
 import type { Api, DecodedFields, Fields } from '../../../common/protocol/schema.ts';
 import { encodePrincipal } from '../../../common/security/principal.ts';
 import type { Connection } from '../../connections/connection.ts';
-import type { Lane } from '../../connections/nodes/lanes.ts';
+import type { ConnectionClass } from '../../connections/nodes/connection-classes.ts';
 import type { NodeRequestOptions, Nodes } from '../../connections/nodes/node-client.ts';
 import type { PeerVersions, RequestBody } from '../../connections/nodes/node-connection.ts';
 import type { Address } from '../../connections/nodes/node-connector.ts';
@@ -46,11 +46,11 @@ export interface ControllerGatewayDependencies {
 export type ForwardedClient = Pick<Connection, 'state' | 'remoteAddress'>;
 
 const RETRY_MS = 50;
-const LANE_BY_API: ReadonlyMap<number, Lane> = new Map([
+const CONNECTION_CLASS_BY_API: ReadonlyMap<number, ConnectionClass> = new Map([
   [brokerHeartbeat.key, 'heartbeat'],
   [alterPartition.key, 'isrChange'],
 ]);
-const LANES: readonly Lane[] = ['heartbeat', 'isrChange', 'controller', 'forwarding'];
+const CONNECTION_CLASSES: readonly ConnectionClass[] = ['heartbeat', 'isrChange', 'controller', 'forwarding'];
 
 export class ControllerGateway {
   readonly #options: ControllerGatewayOptions;
@@ -90,7 +90,11 @@ export class ControllerGateway {
     const deadlineMs = this.#nowMs() + maxControllerWaitMs;
     while (!this.isActiveController && !this.#isStopping && this.#nowMs() < deadlineMs) {
       try {
-        const response = await this.#send(envelope, body, { lane: 'forwarding', timeoutMs, orderKey: client });
+        const response = await this.#send(envelope, body, {
+          connectionClass: 'forwarding',
+          timeoutMs,
+          orderKey: client,
+        });
         if (response.errorCode === ErrorCode.NONE && response.responseData !== null) return response.responseData;
         if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) return 'close';
         if (response.errorCode !== ErrorCode.NOT_CONTROLLER) return undefined;
@@ -114,13 +118,13 @@ export class ControllerGateway {
     options: { readonly timeoutMs?: number } = {},
   ): Promise<DecodedFields<Res>> {
     const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs;
-    const lane = LANE_BY_API.get(api.key) ?? 'controller';
+    const connectionClass = CONNECTION_CLASS_BY_API.get(api.key) ?? 'controller';
     const endMs = this.#nowMs() + timeoutMs;
     const deadlineMs = this.#nowMs() + Math.min(timeoutMs, this.#options.maxControllerWaitMs);
     const shouldRetry = (error: unknown) => wasNeverSent(error) && !this.#isStopping && this.#nowMs() < deadlineMs;
     return retry({ clock: this.#dependencies.clock, backoff: RETRY_MS, shouldRetry }, () => {
       if (this.isActiveController) return this.#handleHere(api, body);
-      return this.#send(api, body, { lane, timeoutMs: Math.max(1, Math.round(endMs - this.#nowMs())) });
+      return this.#send(api, body, { connectionClass, timeoutMs: Math.max(1, Math.round(endMs - this.#nowMs())) });
     });
   }
 
@@ -151,7 +155,7 @@ export class ControllerGateway {
     const key = formatEndpoint(address);
     const controllers = this.#dependencies.controllers();
     // The previous controller may be hung. Disconnecting lets the requests that are waiting on it go to the new one.
-    if (this.#address !== key) controllers.disconnect(LANES);
+    if (this.#address !== key) controllers.disconnect(CONNECTION_CLASSES);
     this.#address = key;
     return controllers.request(address, api, body, options);
   }
@@ -167,7 +171,7 @@ export class ControllerGateway {
 
   close(): void {
     this.#isStopping = true;
-    this.#dependencies.controllers().disconnect(LANES);
+    this.#dependencies.controllers().disconnect(CONNECTION_CLASSES);
   }
 }
 

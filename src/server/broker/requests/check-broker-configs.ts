@@ -114,7 +114,7 @@ async function otherProblem(
   if (String(id) !== resourceName || quorum.image().brokers.get(id)?.fenced !== false) return undefined;
   const configs = changes.map(({ name, value, operation }) => ({ name, value, configOperation: operation }));
   const request = { resources: [{ resourceType: RESOURCE_TYPE.BROKER, resourceName, configs }], validateOnly: true };
-  const options = { lane: 'configCheck', timeoutMs: CHECK_TIMEOUT_MS } as const;
+  const options = { connectionClass: 'configCheck', timeoutMs: CHECK_TIMEOUT_MS } as const;
   try {
     const [result] = (await nodes.brokers.request(id, incrementalAlterConfigs, request, options)).responses;
     if (result?.errorCode !== ErrorCode.INVALID_REQUEST) return undefined;

@@ -8,7 +8,7 @@ import { isKafkaController } from '../../metadata/image-builder.ts';
 import { latestVoters } from '../../metadata/quorums/raft/quorum-history.ts';
 import type { BrokerServices } from '../services.ts';
 
-const CONTROLLER_REQUEST = { lane: 'monitoring', timeoutMs: 2000 } as const;
+const CONTROLLER_REQUEST = { connectionClass: 'monitoring', timeoutMs: 2000 } as const;
 
 /** Leaves out controllers that do not respond, and those of Kafka. */
 export async function nodeVersions(services: BrokerServices, withControllers: boolean): Promise<NodeVersion[]> {

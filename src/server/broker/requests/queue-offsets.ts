@@ -33,7 +33,7 @@ interface OffsetResponse {
   readonly count?: number;
 }
 
-const REQUEST = { lane: 'queueOffsets', timeoutMs: 10_000 } as const;
+const REQUEST = { connectionClass: 'queueOffsets', timeoutMs: 10_000 } as const;
 /** Long enough for a change to survive a leader election. */
 const RETRY_FOR_MS = 10_000;
 const RETRY_MS = 100;

@@ -222,7 +222,7 @@ describe('a coordinator on another broker', () => {
       const topics = [{ name: 'a', partitions: [0, 1] }];
       const transactions = [{ transactionalId: 't', ...PRODUCER, verifyOnly: protocol === V1, topics }];
       const request = { transactions, v3AndBelowTransactionalId: '', v3AndBelowTopics: [] };
-      assert.deepEqual(calls, [['AddPartitionsToTxn', REMOTE, request, { lane: 'verification' }]]);
+      assert.deepEqual(calls, [['AddPartitionsToTxn', REMOTE, request, { connectionClass: 'verification' }]]);
     }
   });
 

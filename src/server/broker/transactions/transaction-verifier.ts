@@ -179,7 +179,7 @@ export class TransactionVerifier {
       v3AndBelowTopics: [],
     };
     const response = await brokers
-      .request(leader, addPartitionsToTxn, request, { lane: 'verification' })
+      .request(leader, addPartitionsToTxn, request, { connectionClass: 'verification' })
       .catch(() => undefined);
     if (response === undefined) return () => ErrorCode.NETWORK_EXCEPTION;
     if (response.errorCode !== ErrorCode.NONE) return () => response.errorCode as Code;

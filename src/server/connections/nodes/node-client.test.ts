@@ -7,7 +7,7 @@ import { describeCluster } from '../../../common/protocol/apis/describe-cluster.
 import { saslHandshake } from '../../../common/protocol/apis/sasl-handshake.ts';
 import { writeTxnMarkers } from '../../../common/protocol/apis/write-txn-markers.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { LANES } from './lanes.ts';
+import { CONNECTION_CLASSES } from './connection-classes.ts';
 import { NodeClient, type NodeRequestOptions } from './node-client.ts';
 import { isRefused } from './node-connector.ts';
 import { ScriptedNode } from './scripted-node.test-support.ts';
@@ -40,7 +40,7 @@ function setUp(sasl?: SaslLogin) {
     { clock: node.clock, transport: node.transport, security: () => ({ sasl }), clusterId: () => 'own' },
   );
   const heartbeat = (options: Partial<NodeRequestOptions> = {}): Outcome =>
-    outcomeOf(client.request(ADDRESS, brokerHeartbeat, { brokerId: 1 }, { lane: 'heartbeat', ...options }));
+    outcomeOf(client.request(ADDRESS, brokerHeartbeat, { brokerId: 1 }, { connectionClass: 'heartbeat', ...options }));
   return { node, client, heartbeat };
 }
 
@@ -68,8 +68,8 @@ describe('inter-node API versions', () => {
     const transactions = [{ transactionalId: 't', topics: [] }];
     const verify = { transactions, v3AndBelowTransactionalId: '', v3AndBelowTopics: [] };
     const outcomes = [
-      outcomeOf(client.request(ADDRESS, writeTxnMarkers, { markers: [] }, { lane: 'markers' })),
-      outcomeOf(client.request(ADDRESS, addPartitionsToTxn, verify, { lane: 'verification' })),
+      outcomeOf(client.request(ADDRESS, writeTxnMarkers, { markers: [] }, { connectionClass: 'markers' })),
+      outcomeOf(client.request(ADDRESS, addPartitionsToTxn, verify, { connectionClass: 'verification' })),
     ];
     await node.run();
     assert.deepEqual(outcomes.map(codeOf), ['UNSUPPORTED_VERSION', 'UNSUPPORTED_VERSION']);
@@ -88,7 +88,7 @@ describe('inter-node API versions', () => {
 describe('connection classes', () => {
   it('let a heartbeat bypass a blocked request of another class, and reuse their connections', async () => {
     const { node, heartbeat } = setUp();
-    const waiting = heartbeat({ lane: 'forwarding' });
+    const waiting = heartbeat({ connectionClass: 'forwarding' });
     for (let round = 1; round <= 3; round++) {
       const urgent = heartbeat();
       await node.run();
@@ -102,8 +102,8 @@ describe('connection classes', () => {
 
   it('give each waiting request its own connection, up to their limit', async () => {
     const { node, heartbeat } = setUp();
-    const { maxConnections } = LANES.verification;
-    for (let count = 0; count < 2 * maxConnections; count++) heartbeat({ lane: 'verification' });
+    const { maxConnections } = CONNECTION_CLASSES.verification;
+    for (let count = 0; count < 2 * maxConnections; count++) heartbeat({ connectionClass: 'verification' });
     await node.run();
     const counts = node.attemptsMs.map((_, at) => node.requests.filter(({ connection }) => connection === at).length);
     assert.deepEqual(counts, Array(maxConnections).fill(2));
@@ -111,7 +111,7 @@ describe('connection classes', () => {
 
   it('keep the order of requests with the same key', async () => {
     const { node, client } = setUp();
-    const options = { lane: 'forwarding', orderKey: {} } as const;
+    const options = { connectionClass: 'forwarding', orderKey: {} } as const;
     for (const brokerId of [1, 2, 3]) outcomeOf(client.request(ADDRESS, brokerHeartbeat, { brokerId }, options));
     await node.run();
     assert.deepEqual(
@@ -122,10 +122,10 @@ describe('connection classes', () => {
 
   it('can be disconnected individually, even during the handshake', async () => {
     const { node, client, heartbeat } = setUp();
-    const [sent, other] = [heartbeat(), heartbeat({ lane: 'markers' })];
+    const [sent, other] = [heartbeat(), heartbeat({ connectionClass: 'markers' })];
     await node.run();
     node.state = 'hangs';
-    const connecting = heartbeat({ lane: 'forwarding' });
+    const connecting = heartbeat({ connectionClass: 'forwarding' });
     await node.run();
     client.disconnect(['heartbeat', 'forwarding']);
     await node.run();

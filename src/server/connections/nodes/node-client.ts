@@ -1,12 +1,12 @@
 /**
- * Sends all requests of this node to other nodes. It keeps connections by address and lane, opens them on first use, and sends
- * each request in the highest version that the peer serves. It does not retry.
+ * Sends all requests of this node to other nodes. It keeps connections by address and connection class, opens them on
+ * first use, and sends each request in the highest version that the peer serves. It does not retry.
  */
 import type { Clock } from '../../../common/base/clock.ts';
 import { formatEndpoint } from '../../../common/base/endpoint.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import type { Api, DecodedFields, Fields } from '../../../common/protocol/schema.ts';
-import { LANES, type Lane } from './lanes.ts';
+import { CONNECTION_CLASSES, type ConnectionClass } from './connection-classes.ts';
 import type { NodeConnection, PeerVersions, RequestBody } from './node-connection.ts';
 import {
   type Address,
@@ -20,7 +20,7 @@ import {
 } from './node-connector.ts';
 
 export interface NodeRequestOptions {
-  readonly lane: Lane;
+  readonly connectionClass: ConnectionClass;
   /** Includes the time to connect and authenticate. Default: `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
   /** Requests with the same key arrive in the order of the calls. */
@@ -46,10 +46,12 @@ export interface Nodes<Target> {
   ): Promise<DecodedFields<Res>>;
   /** Opens a connection that only the caller uses, for a fetch session or a probe. The caller closes it. */
   connect(to: Target, options?: ConnectOptions): Promise<NodeConnection>;
-  /** The versions of a node, if a lane has an open connection to it. */
+  /** The versions of a node, if a connection class has an open connection to it. */
   versionsOf(to: Target): PeerVersions | undefined;
-  /** Closes the connections of these lanes. Their requests reject with CHANNEL_CLOSED, and later ones connect again. */
-  disconnect(lanes: readonly Lane[]): void;
+  /**
+   * Closes the connections of these classes. Their requests reject with CHANNEL_CLOSED, and later ones connect again.
+   */
+  disconnect(classes: readonly ConnectionClass[]): void;
 }
 
 interface SharedConnection {
@@ -70,8 +72,8 @@ export class NodeClient implements Nodes<NodeAddress> {
   readonly #requestTimeoutMs: number;
   readonly #clock: Clock;
   readonly #connector: NodeConnector;
-  /** By lane, then by listener and address. */
-  readonly #lanes = new Map<Lane, Map<string, Set<SharedConnection>>>();
+  /** By connection class, then by listener and address. */
+  readonly #connectionsByClass = new Map<ConnectionClass, Map<string, Set<SharedConnection>>>();
 
   constructor(options: NodeConnectorOptions, dependencies: NodeConnectorDependencies) {
     this.#requestTimeoutMs = options.requestTimeoutMs;
@@ -105,24 +107,28 @@ export class NodeClient implements Nodes<NodeAddress> {
   }
 
   /** Prefers an idle connection, then a new one, then the one with the fewest requests. */
-  #choose(to: NodeAddress, { lane, orderKey }: NodeRequestOptions): SharedConnection {
+  #choose(to: NodeAddress, { connectionClass, orderKey }: NodeRequestOptions): SharedConnection {
     const key = keyOf(to);
     let best: SharedConnection | undefined;
     let count = 0;
-    for (const shared of this.#lanes.get(lane)?.get(key) ?? []) {
+    for (const shared of this.#connectionsByClass.get(connectionClass)?.get(key) ?? []) {
       if (shared.connection?.open === false) continue;
       if (orderKey !== undefined && shared.requests.includes(orderKey)) return shared;
       if (best === undefined || shared.requests.length < best.requests.length) best = shared;
       count++;
     }
-    if (best !== undefined && (best.requests.length === 0 || count >= LANES[lane].maxConnections)) return best;
-    return this.#add(to, lane, key);
+    if (
+      best !== undefined &&
+      (best.requests.length === 0 || count >= CONNECTION_CLASSES[connectionClass].maxConnections)
+    )
+      return best;
+    return this.#add(to, connectionClass, key);
   }
 
-  #add(to: NodeAddress, lane: Lane, key: string): SharedConnection {
-    const byAddress = this.#lanes.get(lane) ?? new Map<string, Set<SharedConnection>>();
+  #add(to: NodeAddress, connectionClass: ConnectionClass, key: string): SharedConnection {
+    const byAddress = this.#connectionsByClass.get(connectionClass) ?? new Map<string, Set<SharedConnection>>();
     const connections = byAddress.get(key) ?? new Set();
-    this.#lanes.set(lane, byAddress.set(key, connections));
+    this.#connectionsByClass.set(connectionClass, byAddress.set(key, connections));
     const forget = (): void => {
       if (connections.delete(shared) && connections.size === 0) byAddress.delete(key);
     };
@@ -148,16 +154,18 @@ export class NodeClient implements Nodes<NodeAddress> {
 
   versionsOf(to: NodeAddress): PeerVersions | undefined {
     const key = keyOf(to);
-    for (const byAddress of this.#lanes.values()) {
+    for (const byAddress of this.#connectionsByClass.values()) {
       for (const { connection } of byAddress.get(key) ?? []) if (connection?.open === true) return connection.versions;
     }
     return undefined;
   }
 
-  disconnect(lanes: readonly Lane[]): void {
-    for (const lane of lanes) {
-      const all = [...(this.#lanes.get(lane)?.values() ?? [])].flatMap((connections) => [...connections]);
-      this.#lanes.delete(lane);
+  disconnect(classes: readonly ConnectionClass[]): void {
+    for (const connectionClass of classes) {
+      const all = [...(this.#connectionsByClass.get(connectionClass)?.values() ?? [])].flatMap((connections) => [
+        ...connections,
+      ]);
+      this.#connectionsByClass.delete(connectionClass);
       for (const { attempt } of all) {
         attempt.stop();
         attempt.connection.then((connection) => connection.close()).catch(() => undefined);
@@ -186,7 +194,7 @@ export class NodeClient implements Nodes<NodeAddress> {
       request: async (to, api, body, options) => this.request(addressOf(to), api, body, options),
       connect: async (to, options) => this.connect(addressOf(to), options),
       versionsOf: (to) => this.versionsOf(addressOf(to)),
-      disconnect: (lanes) => this.disconnect(lanes),
+      disconnect: (classes) => this.disconnect(classes),
     };
   }
 

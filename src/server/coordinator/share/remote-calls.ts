@@ -41,7 +41,7 @@ export async function sendCalls(
       to,
       api,
       { groupId: key.groupId, topics },
-      { lane: 'shareState', timeoutMs },
+      { connectionClass: 'shareState', timeoutMs },
     );
     for (const { topicId, partitions } of response.results) {
       for (const { partition, errorCode, errorMessage, ...fields } of partitions) {

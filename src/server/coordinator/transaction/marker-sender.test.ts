@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { silentLogger } from '../../../common/base/logging/logger.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { LANES } from '../../connections/nodes/lanes.ts';
+import { CONNECTION_CLASSES } from '../../connections/nodes/connection-classes.ts';
 import { imageOf, TOPIC } from '../../controller/image.test-support.ts';
 import { MarkerSender } from './marker-sender.ts';
 
@@ -134,7 +134,7 @@ test('a marker that waits for its followers does not delay the marker of another
 
 test('markers share a request when all connections to their broker are busy', async () => {
   const { requests, send } = createSender();
-  const { maxConnections } = LANES.markers;
+  const { maxConnections } = CONNECTION_CLASSES.markers;
   const sent = Array.from({ length: maxConnections + 3 }, (_, producerId) => send(producerId));
   assert.equal(requests.length, maxConnections);
   requests[0]!.answer();

@@ -15,7 +15,7 @@ import type {
 } from '../../../common/protocol/apis/write-txn-markers.ts';
 import { type ErrorCode as Code, ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { TransactionMarker } from '../../../common/records/transaction-marker.ts';
-import { LANES } from '../../connections/nodes/lanes.ts';
+import { CONNECTION_CLASSES } from '../../connections/nodes/connection-classes.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { PartitionsByTopic } from './partitions-by-topic.ts';
 
@@ -41,7 +41,7 @@ const RETRY_MS = 100;
 /** Maximum number of markers in one request. */
 const MAX_MARKERS = 1000;
 /** Limit per broker. Each request uses its own connection. */
-const MAX_REQUESTS_IN_FLIGHT = LANES.markers.maxConnections;
+const MAX_REQUESTS_IN_FLIGHT = CONNECTION_CLASSES.markers.maxConnections;
 
 interface QueuedMarker {
   readonly marker: Marker;

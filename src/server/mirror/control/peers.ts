@@ -137,7 +137,9 @@ export class Peers {
       to,
       sluiceMirrorPeer,
       request,
-      request.frame === null ? { lane: 'mirrorReports', timeoutMs: REPORT_TIMEOUT_MS } : { lane: 'mirrorRequests' },
+      request.frame === null
+        ? { connectionClass: 'mirrorReports', timeoutMs: REPORT_TIMEOUT_MS }
+        : { connectionClass: 'mirrorRequests' },
     );
   }
 }

@@ -39,7 +39,7 @@ export class BrokerDeadLetters implements DeadLetters {
   constructor(dependencies: DeadLetterDependencies) {
     const { clock, random, logger, config, image } = dependencies;
     this.#dependencies = dependencies;
-    const leaders = new Leaders(dependencies, { lane: 'deadLetters', timeoutMs: COMMIT_TIMEOUT_MS });
+    const leaders = new Leaders(dependencies, { connectionClass: 'deadLetters', timeoutMs: COMMIT_TIMEOUT_MS });
     this.#forWriters = {
       clock,
       random,

@@ -39,7 +39,7 @@ const MAX_JITTER_MS = 20;
 /** A permit counts from the time it is granted, so it must expire rather than be saved up for a burst. */
 const PERMIT_LIFE_MS = 100;
 const MAX_WINDOW_ENTRIES = 1000;
-const REQUEST = { lane: 'permits', timeoutMs: 5000 } as const;
+const REQUEST = { connectionClass: 'permits', timeoutMs: 5000 } as const;
 const NOT_NOW: Grant = { count: 0, waitMs: 100 };
 
 export class Permits {

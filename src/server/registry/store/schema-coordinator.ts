@@ -258,7 +258,7 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
     const deadlineMs = clock.monotonicMs() + MAX_ANNOUNCE_MS;
     const untilKnown = async (id: BrokerId): Promise<void> => {
       while (clock.monotonicMs() < deadlineMs && !term.ended.aborted) {
-        const options = { lane: 'schemaReads', timeoutMs: MAX_ANNOUNCE_MS } as const;
+        const options = { connectionClass: 'schemaReads', timeoutMs: MAX_ANNOUNCE_MS } as const;
         const response = await brokers.request(id, sluiceReadSchemas, probeOf(term), options).catch(() => undefined);
         if (response?.errorCode !== ErrorCode.UNKNOWN_TOPIC_ID) return;
         await sleep(clock, ANNOUNCE_PAUSE_MS);
@@ -274,7 +274,7 @@ export class SchemaCoordinator extends Coordinator<ShardState<EncodedRecord>, En
   async #announceRemoval(term: Term): Promise<void> {
     const { clock, brokers } = this.#context;
     const request = { ...probeOf(term), refreshesCopy: true };
-    const options = { lane: 'schemaWrites', timeoutMs: MAX_ANNOUNCE_MS } as const;
+    const options = { connectionClass: 'schemaWrites', timeoutMs: MAX_ANNOUNCE_MS } as const;
     const others = this.#otherBrokers().map((id) => brokers.request(id, sluiceReadSchemas, request, options));
     await withTimeout(clock, MAX_ANNOUNCE_MS, Promise.allSettled([this.cache.refresh(), ...others]));
   }

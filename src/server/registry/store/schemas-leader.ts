@@ -88,7 +88,10 @@ export class SchemasLeader {
     this.#check(term);
     if (term.leader === this.#context.brokerId) return this.#local.readLog(request, cancellationOf(term));
     const { maxWaitMs } = request;
-    const options = { lane: maxWaitMs > 0 ? 'schemaNews' : 'schemaReads', timeoutMs: maxWaitMs + MARGIN_MS } as const;
+    const options = {
+      connectionClass: maxWaitMs > 0 ? 'schemaNews' : 'schemaReads',
+      timeoutMs: maxWaitMs + MARGIN_MS,
+    } as const;
     try {
       return await this.#within(
         term,
@@ -115,7 +118,7 @@ export class SchemasLeader {
   }
 
   async #forward(term: Term, request: SluiceWriteSchemasRequest): Promise<SluiceWriteSchemasResponse> {
-    const options = { lane: 'schemaWrites', timeoutMs: request.timeoutMs + MARGIN_MS } as const;
+    const options = { connectionClass: 'schemaWrites', timeoutMs: request.timeoutMs + MARGIN_MS } as const;
     try {
       const response = this.#context.brokers.request(term.leader, sluiceWriteSchemas, request, options);
       return await this.#within(term, HANDOVER_MS, response);

@@ -22,7 +22,7 @@ import {
 } from '../replicas.test-support.ts';
 import { Leaders } from './leaders.ts';
 
-const OPTIONS = { lane: 'test', timeoutMs: 1000 };
+const OPTIONS = { connectionClass: 'test', timeoutMs: 1000 };
 const READ = { offset: 0, maxBytes: 1000 };
 const records = () => buildRecords({ values: ['a'] });
 
@@ -182,7 +182,7 @@ describe('a partition on another broker', () => {
     }
     const topicData = [{ name: 't', topicId: TOPIC_ID, partitionData: [{ index: 0, records: records() }] }];
     const body = { transactionalId: null, acks: -1, timeoutMs: 1000, topicData };
-    assert.deepEqual(peers.sent[0], { to: 2, body, options: { lane: 'test', timeoutMs: 4000 } });
+    assert.deepEqual(peers.sent[0], { to: 2, body, options: { connectionClass: 'test', timeoutMs: 4000 } });
   });
 
   const fetched = (fields: object) => {

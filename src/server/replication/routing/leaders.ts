@@ -18,7 +18,7 @@ import { fetch } from '../../../common/protocol/apis/fetch.ts';
 import { listOffsets } from '../../../common/protocol/apis/list-offsets.ts';
 import { produce } from '../../../common/protocol/apis/produce.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import type { Lane } from '../../connections/nodes/lanes.ts';
+import type { ConnectionClass } from '../../connections/nodes/connection-classes.ts';
 import type { Nodes } from '../../connections/nodes/node-client.ts';
 import { type MetadataImage, NO_LEADER } from '../../metadata/image.ts';
 import type { AbortedTransaction } from '../../storage/log/log.ts';
@@ -37,7 +37,7 @@ export interface LeadersDependencies {
 }
 
 interface LeadersOptions {
-  readonly lane: Lane;
+  readonly connectionClass: ConnectionClass;
   readonly timeoutMs: number;
   /**
    * Reads use a follower on this broker if it is in sync, or if there is no leader. Its offsets may be slightly stale.
@@ -123,11 +123,11 @@ export class Leaders {
     const route = this.route(target);
     if (typeof route === 'number') return route;
     const { topic, topicId, partition, broker, local } = route;
-    const { lane, timeoutMs } = this.#options;
+    const { connectionClass, timeoutMs } = this.#options;
     if (local === undefined) {
       const topicData = [{ name: topic, topicId, partitionData: [{ index: partition, records }] }];
       const request = { transactionalId: null, acks: ALL_REPLICAS, timeoutMs, topicData };
-      const options = { lane, timeoutMs: timeoutMs + MARGIN_MS };
+      const options = { connectionClass, timeoutMs: timeoutMs + MARGIN_MS };
       const { responses } = await this.#dependencies.brokers.request(broker, produce, request, options);
       return (responses[0]?.partitionResponses[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR) as ErrorCode;
     }

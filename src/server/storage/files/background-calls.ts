@@ -8,13 +8,13 @@ import type { ChangeQueue } from './change-queue.ts';
 
 /** Threads for each kind of work, so that slow syncs of segments do not delay reads. */
 const MAX_THREADS = { sync: 4, read: 3, removal: 1, space: 1 } as const;
-export type Lane = keyof typeof MAX_THREADS;
+export type WorkClass = keyof typeof MAX_THREADS;
 
 export class BackgroundCalls {
   readonly #changes: ChangeQueue;
   readonly #threads: FileThreads;
   readonly #onActivity: () => void;
-  readonly #lanes = new Map<Lane, Semaphore>();
+  readonly #semaphores = new Map<WorkClass, Semaphore>();
   readonly #rejections = new Set<(error: Error) => void>();
 
   constructor(changes: ChangeQueue, threads: FileThreads, onActivity: () => void) {
@@ -28,9 +28,9 @@ export class BackgroundCalls {
   }
 
   /** Runs the call after the pending changes that affect `path`. Rejects with the I/O error. */
-  run(lane: Lane, path: string | undefined, callOf: () => FileCall): Promise<unknown> {
+  run(workClass: WorkClass, path: string | undefined, callOf: () => FileCall): Promise<unknown> {
     return this.after(path, () =>
-      this.#inLane(lane, () => {
+      this.#runLimited(workClass, () => {
         if (this.#changes.failure !== undefined) throw this.#changes.failure;
         return this.#threads.run(callOf());
       }),
@@ -56,13 +56,13 @@ export class BackgroundCalls {
 
   /** Closes an unlinked file, which takes as long as removing it. Works even after the directory has failed. */
   closeRemoved(call: FileCall): void {
-    this.#inLane('removal', () => this.#threads.run(call)).catch(() => undefined);
+    this.#runLimited('removal', () => this.#threads.run(call)).catch(() => undefined);
   }
 
-  #inLane(name: Lane, work: () => Promise<unknown>): Promise<unknown> {
-    const lane = this.#lanes.get(name) ?? new Semaphore(MAX_THREADS[name]);
-    this.#lanes.set(name, lane);
-    return lane.run(work);
+  #runLimited(name: WorkClass, work: () => Promise<unknown>): Promise<unknown> {
+    const semaphore = this.#semaphores.get(name) ?? new Semaphore(MAX_THREADS[name]);
+    this.#semaphores.set(name, semaphore);
+    return semaphore.run(work);
   }
 
   stop(failure: Error): void {

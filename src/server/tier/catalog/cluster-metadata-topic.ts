@@ -18,7 +18,7 @@ export interface ClusterTopicDependencies extends LeadersDependencies {
 /** A response is applied in one turn of the event loop, and this many bytes take a few milliseconds. */
 const CHUNK_BYTES = 32 * 1024;
 const COMMIT_TIMEOUT_MS = 15_000;
-const READS = { lane: 'tierReads', timeoutMs: 5000 } as const;
+const READS = { connectionClass: 'tierReads', timeoutMs: 5000 } as const;
 const NO_BATCHES = Buffer.alloc(0);
 
 export class ClusterMetadataTopic implements MetadataTopic {
@@ -31,7 +31,7 @@ export class ClusterMetadataTopic implements MetadataTopic {
   constructor(dependencies: ClusterTopicDependencies) {
     this.#dependencies = dependencies;
     this.#reads = new Leaders(dependencies, READS);
-    this.#writes = new Leaders(dependencies, { lane: 'tierWrites', timeoutMs: COMMIT_TIMEOUT_MS });
+    this.#writes = new Leaders(dependencies, { connectionClass: 'tierWrites', timeoutMs: COMMIT_TIMEOUT_MS });
   }
 
   describe(): ReturnType<MetadataTopic['describe']> {

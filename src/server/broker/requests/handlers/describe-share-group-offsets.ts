@@ -27,7 +27,7 @@ type GroupRequest = DescribeShareGroupOffsetsRequest['groups'][number];
 type GroupResponse = DescribeShareGroupOffsetsResponse['groups'][number];
 type PartitionResponse = GroupResponse['topics'][number]['partitions'][number];
 
-const END_OFFSETS = { lane: 'endOffsets', timeoutMs: 5000 } as const;
+const END_OFFSETS = { connectionClass: 'endOffsets', timeoutMs: 5000 } as const;
 
 interface Lookup {
   readonly services: BrokerServices;

@@ -23,7 +23,7 @@ import { tierReport } from '../tier-report.ts';
 /** The response has a value for each name and each client. */
 const MAX_METRIC_NAMES = 100;
 const MAX_OUTLINES = 100;
-const RELAYED_REQUEST = { lane: 'monitoring', timeoutMs: 1500 } as const;
+const RELAYED_REQUEST = { connectionClass: 'monitoring', timeoutMs: 1500 } as const;
 const LINK_ECHO = Buffer.alloc(LINK_PROBE_BYTES);
 
 /**

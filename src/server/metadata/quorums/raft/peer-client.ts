@@ -15,7 +15,7 @@ import { updateRaftVoter } from '../../../../common/protocol/apis/update-raft-vo
 import { vote } from '../../../../common/protocol/apis/vote.ts';
 import { ErrorCode, errorName } from '../../../../common/protocol/error-codes.ts';
 import type { Api, DecodedFields, Fields } from '../../../../common/protocol/schema.ts';
-import type { Lane } from '../../../connections/nodes/lanes.ts';
+import type { ConnectionClass } from '../../../connections/nodes/connection-classes.ts';
 import type { Nodes } from '../../../connections/nodes/node-client.ts';
 import { NODE_SOFTWARE, type RequestBody } from '../../../connections/nodes/node-connection.ts';
 import { type Address, isRefused } from '../../../connections/nodes/node-connector.ts';
@@ -60,7 +60,7 @@ const MAX_WAIT_MS = 500;
 /**
  * Requests that block on the peer or have large responses use separate connections, so they cannot delay an election.
  */
-const LANE_BY_API: ReadonlyMap<number, Lane> = new Map([
+const CONNECTION_CLASS_BY_API: ReadonlyMap<number, ConnectionClass> = new Map([
   [fetch.key, 'metadataLog'],
   [fetchSnapshot.key, 'metadataLog'],
   [addRaftVoter.key, 'voterChange'],
@@ -123,8 +123,8 @@ export class PeerClient {
     { timeoutMs = this.#options.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
   ): Promise<DecodedFields<Res>> {
     if (this.#isClosed) throw new SluiceError('CHANNEL_CLOSED', 'the quorum was closed');
-    const lane = LANE_BY_API.get(api.key) ?? 'election';
-    return this.#dependencies.controllers.request(to, api, body, { lane, timeoutMs });
+    const connectionClass = CONNECTION_CLASS_BY_API.get(api.key) ?? 'election';
+    return this.#dependencies.controllers.request(to, api, body, { connectionClass, timeoutMs });
   }
 
   async #vote(to: Peer, { epoch, candidate, voter, end, preVote }: VoteRequest): Promise<PeerResponse> {

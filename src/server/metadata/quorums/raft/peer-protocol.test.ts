@@ -78,7 +78,7 @@ function setUp(changes = {}) {
       if (response.errorCode !== NONE) assert.deepEqual(response.topics ?? response.responses ?? [], []);
       return { ...response, ...peer.response };
     },
-    disconnect: (lanes) => peer.disconnected.push(...lanes),
+    disconnect: (connectionClasses) => peer.disconnected.push(...connectionClasses),
   };
   const limits = { requestTimeoutMs: 2000, fetchMaxBytes: 1000, fetchSnapshotMaxBytes: 3 };
   const client = new PeerClient(
@@ -328,14 +328,18 @@ test('AddRaftVoter version 0 always waits for the commit', async () => {
 
 test('slow requests do not share connections with elections, and closing the client closes them all', async () => {
   const peer = setUp();
-  const lanes = [];
-  for (const request of [...WITH_LEADER, ADD, REMOVE]) lanes.push(await peer.send(request).then(() => peer.sent.lane));
-  assert.deepEqual(lanes, [
+  const connectionClasses = [];
+  for (const request of [...WITH_LEADER, ADD, REMOVE])
+    connectionClasses.push(await peer.send(request).then(() => peer.sent.connectionClass));
+  assert.deepEqual(connectionClasses, [
     ...Array(3).fill('election'),
     'metadataLog',
     'metadataLog',
     ...Array(3).fill('voterChange'),
   ]);
   peer.client.close();
-  assert.deepEqual([new Set(peer.disconnected), await peer.errorOf(VOTE)], [new Set(lanes), 'CHANNEL_CLOSED']);
+  assert.deepEqual(
+    [new Set(peer.disconnected), await peer.errorOf(VOTE)],
+    [new Set(connectionClasses), 'CHANNEL_CLOSED'],
+  );
 });

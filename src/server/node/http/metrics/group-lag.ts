@@ -63,12 +63,12 @@ export class GroupLags {
     const dependencies = { ...services, image: () => services.quorum.image(), brokers: services.nodes.brokers };
     this.#services = services;
     // Offsets come from leaders, because a restarted follower's high watermark is from an old checkpoint.
-    this.#offsets = new Leaders(dependencies, { timeoutMs: TIMEOUT_MS, lane: 'monitoring' });
+    this.#offsets = new Leaders(dependencies, { timeoutMs: TIMEOUT_MS, connectionClass: 'monitoring' });
     this.#reads = new Leaders(dependencies, {
       timeoutMs: TIMEOUT_MS,
       allowsFollowers: true,
       isPeek: true,
-      lane: 'lagReads',
+      connectionClass: 'lagReads',
     });
     this.#lookups = new Lookups(services.clock);
   }

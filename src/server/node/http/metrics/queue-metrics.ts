@@ -84,7 +84,7 @@ export class QueueMetrics {
       return Promise.all(partitions.map((each) => readLeaderCounts(services, each, STATE_TIMEOUT_MS)));
     }
     const request = { partitions, timeoutMs: STATE_TIMEOUT_MS, isFromBroker: true };
-    const options = { lane: 'monitoring', timeoutMs: RESPONSE_TIMEOUT_MS } as const;
+    const options = { connectionClass: 'monitoring', timeoutMs: RESPONSE_TIMEOUT_MS } as const;
     const response = await services.nodes.brokers.request(leader, sluiceDescribeQueues, request, options);
     return response.partitions.map(({ counts }) => counts);
   }

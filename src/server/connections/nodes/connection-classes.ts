@@ -1,11 +1,11 @@
 /**
  * A connection delivers responses in order, and Kafka even handles its requests one at a time, so a request that blocks
- * on the peer delays all later ones. A lane is a set of connections dedicated to one class of request, which avoids
- * head-of-line blocking between classes.
+ * on the peer delays all later ones. A connection class is a set of connections dedicated to one kind of request, which
+ * avoids head-of-line blocking between classes.
  *
- * Add a lane if a request can wait for another request, or must never wait.
+ * Add a connection class if a request can wait for another request, or must never wait.
  */
-export const LANES = {
+export const CONNECTION_CLASSES = {
   /** Vote, BeginQuorumEpoch and EndQuorumEpoch. The peer responds immediately. */
   election: { maxConnections: 1 },
   /** Fetches of the metadata log, which wait for records, and of its snapshots. */
@@ -60,4 +60,4 @@ export const LANES = {
   monitoring: { maxConnections: 1 },
 } as const;
 
-export type Lane = keyof typeof LANES;
+export type ConnectionClass = keyof typeof CONNECTION_CLASSES;
