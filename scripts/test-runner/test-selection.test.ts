@@ -88,8 +88,8 @@ test('a test needs the build if its helpers do, but not just to run the CLI from
     [true, false].map((isSource) =>
       needsBuild(selectTests({ include: [path], root: projectRoot }), projectRoot, isSource),
     );
-  assert.deepEqual(needs('integration/packages'), [true, true]);
-  assert.deepEqual(needs('integration/demo'), [false, true]);
+  assert.deepEqual(needs('integration/packaging/packages'), [true, true]);
+  assert.deepEqual(needs('integration/cli/demo'), [false, true]);
   assert.deepEqual(needs('src/server/controller'), [false, false]);
 });
 

@@ -1,0 +1,195 @@
+/** `produce` and `consume` neither destroy nor misread data silently, and handle text in any script. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
+import { startCluster, type TestCluster } from '../../../src/testing/test-cluster.ts';
+import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
+
+const home = makeTemporaryDirectory('sluice-surprises');
+const ORDER = String.raw`{"orderId":4711,"total":99,"이름":"김민수","user-id":5,"city":"\uc11c\uc6b8","error":"user == null"}`;
+let cluster: TestCluster;
+let sluice: SluiceCommand;
+
+before(async () => {
+  cluster = await startCluster({ topics: ['empty'], config: { 'auto.create.topics.enable': true } });
+  sluice = new SluiceCommand({ brokers: cluster.bootstrapServers, cwd: home });
+  await sluice.output(['produce', 'orders'], { input: `${ORDER}\n` });
+});
+
+after(async () => {
+  await cluster.close();
+  rmSync(home, { recursive: true, force: true });
+});
+
+const read = (topic: string) => sluice.output(['consume', topic, '--offset', ':end']);
+
+describe('consume --output', () => {
+  const path = join(home, 'out');
+
+  it('leaves an existing file unchanged if the command fails or finds no topic', async () => {
+    writeFileSync(path, 'precious');
+    for (const line of [
+      'missing -e',
+      'orders -p 9 -e',
+      'orders --offset nonsense',
+      'orders --idle soon',
+      'nothing.* --regex -e',
+      'missing --group g --idle 300ms',
+      'nothing.* --regex --group g --idle 300ms',
+    ]) {
+      await sluice.run(['consume', ...line.split(' '), '-O', path]);
+      assert.equal(readFileSync(path, 'utf8'), 'precious', line);
+    }
+    await sluice.run(['consume', 'missing', '-e', '-O', 'new']);
+    assert.equal(existsSync(join(home, 'new')), false);
+  });
+
+  it('overwrites an existing file on success, even if no records were consumed', async () => {
+    for (const [line, content] of [
+      ['orders -o start', `${ORDER}\n`],
+      ['empty', ''],
+      ['empty --group g', ''],
+    ] as const) {
+      writeFileSync(path, 'earlier '.repeat(100));
+      await sluice.output(['consume', ...line.split(' '), '-e', '-O', path]);
+      assert.equal(readFileSync(path, 'utf8'), content, line);
+    }
+  });
+
+  it('commits nothing if the file cannot be written', async () => {
+    const args = ['consume', 'orders', '--group', 'export', '-o', 'start', '-e'];
+    assert.match((await sluice.run([...args, '-O', 'none/out'])).stderr, /cannot write none\/out/);
+    assert.equal(await sluice.output(args), `${ORDER}\n`);
+  });
+});
+
+it('consume warns once if hex or base64 output cannot distinguish null from empty', async () => {
+  const input = '{"key":"a","value":""}\n{"key":"a","value":null}\n{"key":null,"value":"x"}\n';
+  await sluice.output(['produce', 'nulls', '-f', 'json'], { input });
+  for (const [format, expected] of [
+    ['%k{base64} %v{base64}', ['offset 1 of nulls-0 has a null value']],
+    ['%k{hex} %v{json}', ['offset 2 of nulls-0 has a null key']],
+    ['%S %v{hex}', null],
+  ] as const) {
+    const { stderr } = await sluice.run(['consume', 'nulls', '-o', ':end', '-f', format]);
+    assert.deepEqual(stderr.match(/offset .* has a null \w+/g), expected, format);
+  }
+});
+
+describe('produce', () => {
+  it('suggests --encoding once for lines that are not UTF-8', async () => {
+    const input = Buffer.from('610a8c630a8c630a', 'hex');
+    const { stderr } = await sluice.run(['produce', 'legacy'], { input });
+    assert.deepEqual(stderr.match(/line \d+: this is not UTF-8/g), ['line 2: this is not UTF-8']);
+    assert.doesNotMatch((await sluice.run(['produce', 'legacy', '--encoding', 'cp949'], { input })).stderr, /UTF-8/);
+  });
+
+  it('gives a hint for pretty-printed JSON, and none for other lines', async () => {
+    const hint = /spans several lines.*--whole.*jq -c/;
+    for (const input of ['{\n  "a": 1\n}\n', '\r\n[\r\n  1\r\n]\r\n', '[{\n"a": 1}]', '{ "a": 1,\n  "b": 2 }'])
+      assert.match((await sluice.run(['produce', 'pretty'], { input })).stderr, hint, input);
+    for (const input of ['{"a":1}\n{\n', '[INFO] one,\n', '{}\n', '[]\n'])
+      assert.doesNotMatch((await sluice.run(['produce', 'pretty'], { input })).stderr, hint, input);
+  });
+
+  it('warns about a format that --whole ignores', async () => {
+    const { code, stderr } = await sluice.run(['produce', 'whole', '-w', '-f', '%v{base64}'], { input: 'YQ==' });
+    assert.equal(code, 0, stderr);
+    assert.match(stderr, /--format.* are ignored/);
+  });
+
+  it('decodes legacy encodings completely', async () => {
+    for (const [encoding, hex, text] of [
+      ['euc-kr', '8c63b9e6b0a2c7cf', '똠방각하'],
+      ['CP949', '8c63', '똠'],
+      ['cp932', '8740955c', '①表'],
+      ['windows-1252', '80e9', '€é'],
+    ] as const) {
+      await sluice.output(['produce', encoding, '--encoding', encoding], { input: Buffer.from(`${hex}0a`, 'hex') });
+      assert.equal(await read(encoding), `${text}\n`);
+    }
+    const cut = await sluice.run(['produce', 'cut', '--encoding', 'cp949'], { input: Buffer.from('8c0a', 'hex') });
+    assert.match(cut.stderr, /the input is not euc-kr.*nothing was sent/);
+  });
+});
+
+describe('a search', () => {
+  const search = (...args: string[]) => sluice.run(['consume', 'orders', '--offset', ':end', ...args]);
+
+  it('finds fields and text in any writing system', async () => {
+    for (const line of [
+      'value.이름 == "김민수"',
+      '이름 == "김민수"',
+      '이름.startsWith("김")',
+      'has(이름)',
+      '서울',
+      'city == "서울"',
+    ])
+      assert.equal((await search('--search', line)).stdout, `${ORDER}\n`, line);
+  });
+
+  it('with no matches explains how it was interpreted, and suggests a working query', async () => {
+    for (const line of [
+      'total>97',
+      'orderId=4711',
+      'user-id == 5',
+      '이름:김민수',
+      'orderid == 4711',
+      'value.user-id == 5',
+      'user == null',
+    ]) {
+      const { stdout, stderr } = await search('--search', line);
+      assert.equal(stdout, '');
+      assert.match(
+        stderr,
+        /^note: searched 1 record for one where the (condition|key, the value or a header contains)/,
+        line,
+      );
+      const [, meant, option] = /did you mean (.*)|use --search '(.*)'/.exec(stderr) ?? [];
+      assert.equal((await search('--search', (meant ?? option)!)).stdout, `${ORDER}\n`, stderr);
+    }
+  });
+
+  it('without matches also explains how --search terms, --filter and --grep were interpreted', async () => {
+    for (const [args, note] of [
+      [
+        ['--search', 'key=ann header:trace=7'],
+        /key is exactly the text "ann".*header has the text "trace".*"7" in its value/,
+      ],
+      [
+        ['--filter', 'weight > 1'],
+        /condition value.weight > 1 is true\n.*no field value.weight.*the fields are value.orderId/,
+      ],
+      [['--grep', 'ORDER'], /regular expression \/ORDER\/ \(case-sensitive\)/],
+      [['--grep', 'order', '--invert-match'], /it is not true that/],
+    ] as const) {
+      assert.match((await search(...args)).stderr, note);
+    }
+    assert.match(
+      (await sluice.run(['consume', 'orders', '-e', '--search', '4711'])).stderr,
+      /--from-beginning includes/,
+    );
+    assert.equal((await sluice.run(['consume', 'empty', '-e'])).stderr, '0 records\n');
+  });
+});
+
+describe('a terminal', () => {
+  it('shows JSON escapes as characters, while pipes get the stored bytes', async () => {
+    const shown = async (...args: string[]) =>
+      (await sluice.run(['consume', 'orders', '-o', ':end', ...args], { terminal: ['stdout'] })).stdout;
+    assert.match(await shown(), /"city":"서울"/);
+    assert.equal(await shown('-f', '%S'), String(Buffer.byteLength(ORDER)));
+    assert.equal(await shown('--no-decode'), `${ORDER}\n`);
+    assert.equal(await read('orders'), `${ORDER}\n`);
+  });
+
+  it('aligns wide characters in tables', async () => {
+    for (const group of ['주문처리팀', 'cafe\u0301'])
+      await sluice.output(['groups', 'reset-offsets', group, '--topic', 'orders', '--to-earliest', '--execute']);
+    const table = await sluice.output(['groups', 'list']);
+    for (const start of ['GROUP       TYPE', '주문처리팀  classic', 'cafe\u0301        classic'])
+      assert.ok(table.includes(start), table);
+  });
+});
