@@ -171,7 +171,7 @@ export class ProducerCore implements AsyncDisposable {
   get transactions(): Transactions {
     if (this.#transactions !== undefined) return this.#transactions;
     throw new SluiceError('NO_TRANSACTION', 'the producer has no transactionalId', {
-      remedy: 'Set transactionalId, for example to the name of the service and the number of the instance.',
+      remedy: 'Set transactionalId, for example to the service name plus the instance number.',
     });
   }
 
