@@ -127,7 +127,12 @@ test('the service survives a PostgreSQL restart and a deploy under live traffic'
 test('the service passes fault injection with explore()', async (context) => {
   if (requireToolchain(context, programs) === undefined) return;
   const { tried } = await explore(
-    { topics: ['payments', 'payments-failed'], maxRuns: atDepth({ quick: 1, thorough: 100 }), signal: context.signal },
+    {
+      topics: ['payments', 'payments-failed'],
+      include: ['fail-request', 'disconnect-request', 'lose-request-response'],
+      maxRuns: atDepth({ quick: 1, thorough: 100 }),
+      signal: context.signal,
+    },
     async (cluster, run) => {
       const { schema, ids } = await createTable();
       const address = await run.proxy(postgres.settings);

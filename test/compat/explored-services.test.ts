@@ -24,7 +24,10 @@ const SERVICE = join(clientsDirectory, 'node', 'explored-service.js');
 const pg = createRequire(SERVICE)('pg');
 const { startService } = await import(pathToFileURL(SERVICE).href);
 
-const OPTIONS = { topics: ['orders', 'invoices'] };
+const OPTIONS = {
+  topics: ['orders', 'invoices'],
+  include: ['fail-request', 'disconnect-request', 'lose-request-response'],
+};
 const REPLAYS = atDepth({ quick: 2, thorough: 10 });
 const LAYOUTS = [
   { client: 'KafkaJS', isChild: false },

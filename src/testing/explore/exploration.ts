@@ -3,7 +3,7 @@
 import { systemClock } from '../../common/base/clock.ts';
 import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import type { TestClusterOptions } from '../cluster-options.ts';
-import { type Point, parsePoint, pointName } from '../faults/point.ts';
+import { type Point, type PointType, parsePoint, pointName } from '../faults/point.ts';
 import { LOOPBACK } from '../node-config.ts';
 import { RunningCluster } from '../running-cluster.ts';
 import type { SearchOptions } from './explore-options.ts';
@@ -11,6 +11,7 @@ import {
   type Coverage,
   coverageReport,
   type ExploredPoint,
+  failedCallWarnings,
   gapWarnings,
   stuckWarnings,
   type UnreachedPoint,
@@ -29,6 +30,9 @@ export interface Exploration extends Coverage {
 
 /** @internal */
 export interface FrontEnd extends Output {
+  /** The opt-in types that this front end tries even if `include` does not list them. */
+  readonly defaultInclude: readonly PointType[];
+  warn(message: string, kind: 'unreached' | 'advice'): void;
   /** Calls `perform` when the test is ready for another run. */
   withTest(perform: (test: TestBody) => Promise<RunResult>): Promise<RunResult>;
 }
@@ -43,6 +47,7 @@ export async function runExploration(
   frontEnd: FrontEnd,
 ): Promise<Exploration> {
   const { replay, signal } = options;
+  const include = [...frontEnd.defaultInclude, ...(options.include ?? [])];
   signal?.throwIfAborted();
   const search = new Search(performer(cluster, options, frontEnd), frontEnd.syntax, options.include ?? []);
   const progress = new SearchProgress(frontEnd, systemClock);
@@ -51,7 +56,7 @@ export async function runExploration(
   const stopListening = signal && replay === undefined ? onAbort(signal, () => progress.onStopped()) : undefined;
   try {
     const point = replay === undefined ? undefined : parsePoint(replay)!;
-    if (point === undefined) await tryAll(search, options, progress, outcomes);
+    if (point === undefined) await tryAll(search, { ...options, include }, progress, outcomes);
     else outcomes.set(point, await search.replay(point));
   } catch (error) {
     if (signal?.aborted !== true) progress.onFailed();
@@ -60,18 +65,23 @@ export async function runExploration(
     stopListening?.();
   }
   const coverage = coverageOf(outcomes);
-  const warnings = [...search.setup.warnings, ...stuckWarnings(search.stuckAt)];
+  const advice = [
+    ...search.setup.warnings,
+    ...stuckWarnings(search.stuckAt),
+    ...failedCallWarnings(coverage, frontEnd.syntax),
+  ];
   if (options.startAt !== undefined && replay === undefined) {
-    warnings.push(`this search is partial. Remove ${frontEnd.syntax.name('startAt')} to try the earlier fault points.`);
+    advice.push(`this search is partial. Remove ${frontEnd.syntax.name('startAt')} to try the earlier fault points.`);
   }
   try {
-    warnings.unshift(...gapWarnings(coverage, frontEnd.syntax));
+    const gaps = gapWarnings(coverage, frontEnd.syntax);
     const effort = `${search.runs} ${search.runs === 1 ? 'run' : 'runs'}, ${progress.elapsed}`;
     const report = coverageReport(coverage, effort, search.setup.notes);
     progress.print(report);
-    return { ...coverage, warnings, report };
+    for (const warning of gaps) frontEnd.warn(warning, 'unreached');
+    return { ...coverage, warnings: [...gaps, ...advice], report };
   } finally {
-    for (const warning of warnings) frontEnd.warn(warning);
+    for (const warning of advice) frontEnd.warn(warning, 'advice');
   }
 }
 

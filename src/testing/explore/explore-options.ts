@@ -25,7 +25,10 @@ export interface SearchOptions {
   readonly startAt?: string;
   /** Fault points to leave out. They are reported as skipped. */
   readonly skip?: SkippedPoints;
-  /** Opt-in types of fault points to try as well: `http-error`. A listed type also fails on dead-lettered records. */
+  /**
+   * Opt-in types of fault points, which fail a call through `run.proxy` while the service keeps running: `fail-request`,
+   * `disconnect-request`, `lose-request-response` and `http-error`. `replay` works without this option.
+   */
   readonly include?: readonly PointType[];
   /**
    * Aborts the search: the service and cluster of the current run are stopped, and `explore` rejects with the signal's

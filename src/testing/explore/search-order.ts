@@ -1,8 +1,9 @@
 /** Selects and orders the fault points of the undisturbed run that `explore` will try. */
 
 import { SluiceError } from '../../common/base/errors.ts';
-import { POINT_TYPES, type Point, type PointType, parsePoint, pointName } from '../faults/point.ts';
+import { FAILED_CALL_TYPES, POINT_TYPES, type Point, parsePoint, pointName } from '../faults/point.ts';
 import type { SearchOptions } from './explore-options.ts';
+import { NOT_INCLUDED } from './report/coverage.ts';
 import type { Syntax } from './report/syntax.ts';
 import type { RunResult } from './run.ts';
 
@@ -11,9 +12,6 @@ export interface Selection {
   /** With their reasons. */
   readonly excluded: ReadonlyMap<Point, string>;
 }
-
-/** Only the test's author knows whether the real server can respond like this. */
-const OPT_IN_TYPES: readonly PointType[] = ['http-error'];
 
 export function selectPoints(
   { points: passed, redundancies }: RunResult,
@@ -28,8 +26,7 @@ export function selectPoints(
   const whyExcluded = (point: Point, index: number): string | undefined => {
     const { type } = point;
     if (isOfSkippedGroup(point) || types.includes(type)) return 'excluded by the skip option';
-    if (OPT_IN_TYPES.includes(type) && !include.includes(type))
-      return `opt-in; pass ${syntax.option('include', [type])}`;
+    if (FAILED_CALL_TYPES.includes(type) && !include.includes(type)) return NOT_INCLUDED;
     if (index < start) return `before ${syntax.name('startAt')}`;
     const redundancy = redundancies.get(pointName(point));
     return redundancy?.coveredBy === undefined ? redundancy?.reason : undefined;

@@ -65,7 +65,7 @@ test('a test in which no group can get a redelivery produces a warning', async (
   for (const groupId of [() => 'billing', () => `group-${runs++}`]) {
     const { unreached } = await explore(TOPICS, awaitsOwnPromise(groupId));
     assert.ok(unreached.some(({ type }) => type === 'lose-commit'));
-    assert.match(String(warn.mock.calls[0]?.arguments), /no group has handled a record twice/);
+    assert.match(String(warn.mock.calls[0]?.arguments), /Duplicate delivery was not tested/);
     warn.mock.resetCalls();
   }
   await explore(TOPICS, async (cluster) => {
@@ -111,7 +111,7 @@ test('a fault point is blamed only for a failure that its replays reproduce', as
 });
 
 test('a pass reports its coverage, and warns of an unused proxy and of a group without records', async (context) => {
-  const warn = context.mock.method(console, 'warn', () => undefined);
+  const write = context.mock.method(process.stderr, 'write', () => true);
   const server = createServer().listen(0, '127.0.0.1');
   context.after(() => server.close());
   const skip = { types: ['crash-before-write', 'fail-send'] } as const;
@@ -126,7 +126,7 @@ test('a pass reports its coverage, and warns of an unused proxy and of a group w
   // The records share a request, and therefore a run.
   assert.match(report, /^explore tried 2 of 6 fault points \(2 runs.*lose-response +2 +0 +0.*4 skipped: excluded by/s);
   assert.match(warnings.join('\n'), /^proxy 1 .* carried no request.*\ngroup billing never received a record/);
-  assert.equal(warn.mock.callCount(), 2);
+  assert.equal(write.mock.calls.filter((call) => /^WARNING: /.test(call.arguments[0])).length, 2);
 });
 
 test('a stopped search prints how far it got, and startAt continues from there', async (context) => {

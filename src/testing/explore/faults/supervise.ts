@@ -22,6 +22,7 @@ const MAX_FAILING_ROUNDS = 3;
 /** Injects the pending target. The caller then fails the call. */
 export function supervise(stage: Stage, { isRetried, hasExited, backoffMs, mayRetryLater }: FailedCall): void {
   const { service, proxies, progress, patienceMs } = stage;
+  const isProxied = stage.pendingTarget?.request !== undefined;
   let restarted: Promise<void> | undefined;
   const restart = () => {
     restarted ??= stage.restart({ mayHaveExited: true });
@@ -38,7 +39,7 @@ export function supervise(stage: Stage, { isRetried, hasExited, backoffMs, mayRe
     for (let round = 0; round < MAX_FAILING_ROUNDS; round++) {
       const { sqlErrors } = proxies;
       await progress.untilQuiet(quietMs, 2 * backoffMs + patienceMs);
-      if (!isStuck() || proxies.sqlErrors <= sqlErrors) return false;
+      if (!isProxied || !isStuck() || proxies.sqlErrors <= sqlErrors) return false;
     }
     return true;
   };

@@ -1,7 +1,7 @@
 /** What a search has covered, and what it has not. */
 
 import { SluiceError } from '../../../common/base/errors.ts';
-import { POINT_TYPES, type Point, pointName } from '../../faults/point.ts';
+import { COMMON_FAILED_CALL_TYPES, POINT_TYPES, type Point, pointName } from '../../faults/point.ts';
 import type { Syntax } from './syntax.ts';
 
 export interface Coverage {
@@ -21,6 +21,8 @@ export interface ExploredPoint extends Point {
 export interface UnreachedPoint extends ExploredPoint {
   readonly reason: string;
 }
+
+export const NOT_INCLUDED = 'opt-in; list the type in the include option';
 
 const MAX_REASONS = 10;
 const COLUMNS = ['tried', 'skipped', 'unreached'] as const;
@@ -63,7 +65,16 @@ export function gapWarnings({ tried, unreached, skipped }: Coverage, syntax: Syn
   if (tried.length === 0) throw new SluiceError('INVALID_ARGUMENT', message, { remedy });
   const repeatsRecord = ({ type }: Point) => type === 'lose-commit';
   const isBlind = unreached.some(repeatsRecord) && !tried.some(repeatsRecord);
-  return [isBlind ? `no group has handled a record twice, because ${message}\n${remedy}` : message];
+  return [isBlind ? `Duplicate delivery was not tested, because ${message}\n${remedy}` : message];
+}
+
+/** A test that skips these types has made its choice, and gets no warning. */
+export function failedCallWarnings({ tried, skipped }: Coverage, syntax: Syntax): string[] {
+  const isFailedCall = ({ type }: Point) => COMMON_FAILED_CALL_TYPES.includes(type);
+  if (!skipped.some((point) => isFailedCall(point) && point.reason === NOT_INCLUDED)) return [];
+  return [
+    `Failed database and HTTP calls were ${tried.some(isFailedCall) ? 'only partly' : 'not'} tested, so a handler that swallows their errors can pass. To test them, pass ${syntax.option('include', COMMON_FAILED_CALL_TYPES)}.`,
+  ];
 }
 
 export function stuckWarnings(points: readonly Point[]): string[] {

@@ -8,7 +8,7 @@ import { SYNTAXES } from './syntax.ts';
 function outputOf(isTerminal: boolean): string[] {
   const written: string[] = [];
   let nowMs = 0;
-  const output = { isTerminal, syntax: SYNTAXES.python, write: (text) => written.push(text), warn: assert.fail };
+  const output = { isTerminal, syntax: SYNTAXES.python, write: (text) => written.push(text) };
   const progress = new SearchProgress(output, { monotonicMs: () => nowMs });
   for (let done = 0; done < 30; done++) {
     nowMs += 1000;

@@ -8,7 +8,6 @@ export interface Output {
   readonly isTerminal: boolean;
   readonly syntax: Syntax;
   write(text: string): void;
-  warn(message: string): void;
 }
 
 /** Before the default timeout of Jest and Vitest. */
