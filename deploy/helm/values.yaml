@@ -82,6 +82,10 @@ resources:
 
 # With OnDelete, an upgrade restarts nothing, and a pod gets the new values when you delete it. This is for repairs.
 updateStrategy: RollingUpdate
+# A small Deployment that keeps a failed upgrade from spreading to other brokers. It needs a Role and access to the Kubernetes
+# API, and has its own service account, so list registry credentials in image.pullSecrets. Keep it on Kubernetes 1.37 and later.
+rolloutController:
+  enabled: true
 # How long a broker may take to hand over its partitions and write everything to disk.
 terminationGracePeriodSeconds: 120
 clusterDomain: cluster.local

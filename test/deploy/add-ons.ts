@@ -87,7 +87,7 @@ export class AddOns {
       const target = own[0]?.ports?.[0]?.port;
       if (spec.type !== 'LoadBalancer' || target === undefined) continue;
       const address = `127.0.1.${Number(/\d+/.exec(metadata.name)) + 1}`;
-      addresses.set(metadata.annotations['external-dns.alpha.kubernetes.io/hostname'], [address]);
+      addresses.set(metadata.annotations['external-dns.kubernetes.io/hostname'], [address]);
       if (this.#balancers.has(name)) continue;
       const balancer = createServer((socket) => pipeline(socket, connect(target, name), socket, () => undefined));
       this.#balancers.set(name, balancer.listen(spec.ports[0].port, address));

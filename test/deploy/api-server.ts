@@ -25,6 +25,8 @@ export interface ApiServer {
   /** Resolves with the output, and rejects if the command fails. */
   shell(command: string, input?: string): Promise<string>;
   readonly family: 4 | 6;
+  readonly host: string;
+  readonly port: number;
   /** Much cheaper than kubectl. The path is below the namespace. Undefined if there is no such object. */
   request(method: string, group: string, path: string, body?: object): Promise<Resource>;
   list(group: string, plural: string): Promise<Resource[]>;
@@ -92,6 +94,9 @@ export async function startApiServer(t: TestContext, family: 4 | 6): Promise<Api
     `--advertise-address=${host}`,
     '--endpoint-reconciler-type=none',
     '--cert-dir=serving',
+    '--authorization-mode=RBAC',
+    // As in Kubernetes 1.37, the server then adds a default to `rollingUpdate`.
+    '--feature-gates=MaxUnavailableStatefulSet=true',
     '--token-auth-file=tokens',
     '--service-account-issuer=sluice-test',
     '--service-account-key-file=accounts.key',
@@ -131,6 +136,8 @@ export async function startApiServer(t: TestContext, family: 4 | 6): Promise<Api
   return {
     directory,
     family,
+    host,
+    port,
     shell,
     request,
     list: async (group, plural) => (await request('GET', group, plural)).items,

@@ -9,6 +9,7 @@ import { absent, requireToolchain } from '../harness/system/toolchain.ts';
 import { AddOns } from './add-ons.ts';
 import { type ApiServer, type Resource, startApiServer } from './api-server.ts';
 import { startKubelet } from './kubelet.ts';
+import { rolloutControllerStarter } from './rollout-controller.ts';
 
 /** The names in docs/kubernetes.md. */
 export const REPOSITORY = 'registry.example.com/sluice';
@@ -48,11 +49,13 @@ export class Kubernetes {
   constructor(api: ApiServer, addOns: AddOns) {
     this.#api = api;
     this.directory = api.directory;
+    const startRolloutControllers = rolloutControllerStarter(api);
     let isClosed = false;
     const watching = (async () => {
       for (; !isClosed; await sleep(SYNC_PAUSE_MS)) {
         this.#record((await api.list('api/v1', 'pods')).filter(({ metadata }) => metadata.ownerReferences));
         await addOns.sync(this.#pods);
+        await startRolloutControllers();
       }
     })();
     api.beforeStop(async () => {

@@ -45,6 +45,11 @@ controllers={{ .Values.controllers }},tls.enabled={{ .Values.tls.enabled }},auth
 {{ .Values.updateStrategy | default "RollingUpdate" }}
 {{- end }}
 
+{{/* Empty if there is none. With --reuse-values, the values of an older chart have no `rolloutController`. */}}
+{{- define "sluice.hasRolloutController" -}}
+{{ if and (gt (int .Values.replicas) 1) (dig "enabled" true (.Values.rolloutController | default dict)) }}true{{ end }}
+{{- end }}
+
 {{/* Changes with each upgrade that can start a rollout. */}}
 {{- define "sluice.rolloutChecksum" -}}
 {{ print (include "sluice.updateStrategy" .) (include "sluice.pod" .) | sha256sum }}

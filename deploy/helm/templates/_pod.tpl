@@ -101,8 +101,11 @@ spec:
       # Updates and the disruption budget wait for this probe, so the next broker stops only when this one has caught up.
       readinessProbe:
         httpGet: { path: /health/caught-up, port: http, scheme: {{ $scheme }} }
-        periodSeconds: 5
+        periodSeconds: 2
         timeoutSeconds: 5
+        # Gives the rollout controller a few seconds between the startup probe and readiness.
+        successThreshold: 4
+        failureThreshold: 6
       livenessProbe:
         httpGet: { path: /health/live, port: http, scheme: {{ $scheme }} }
         periodSeconds: 10

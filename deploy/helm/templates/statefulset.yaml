@@ -11,11 +11,22 @@ spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-pods
   # No pod is ready before the controllers have found each other, so none may wait for another to start.
-  # A rollout then goes from the last pod to the first, and does not look at the pods that it has not reached.
+  # A rollout then goes from the last pod to the first. Before Kubernetes 1.37, it does not check the pods that it has not reached.
   # rollout-check.yaml does that before the first stop, and the startup probe before each further one.
   podManagementPolicy: Parallel
   updateStrategy:
     type: {{ include "sluice.updateStrategy" . }}
+    {{- if eq (include "sluice.updateStrategy" .) "RollingUpdate" }}
+    {{- if include "sluice.hasRolloutController" . }}
+    # Only the last pod gets a new revision until the rollout controller lowers the partition.
+    rollingUpdate:
+      partition: {{ sub .Values.replicas 1 }}
+    {{- else if semverCompare ">=1.37.0-0" .Capabilities.KubeVersion.Version }}
+    # Without this field, an unavailable pod is deleted and recreated with its old revision in a loop.
+    rollingUpdate:
+      partition: 0
+    {{- end }}
+    {{- end }}
   # Clients learn meanwhile that the broker is back.
   minReadySeconds: 5
   selector:

@@ -1,0 +1,102 @@
+/** Runs Helm and the real control plane. The test reports the status of pods in place of a kubelet. */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { eventually } from '../../src/common/base/until.test-support.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { type ApiServer, startApiServer } from './api-server.ts';
+import { rolloutControllerStarter } from './rollout-controller.ts';
+
+const RELEASE_WITHOUT_CONTROLLER = 'ef652a76';
+const retention = (hours: string) => `--set-json 'config={"log.retention.hours":"${hours}"}'`;
+
+it('the partition protects every pod that a rollout has not reached', async (t) => {
+  const api = await startApiServer(t, 4);
+  if (api === undefined) return;
+  const { upgrade, report, expect, finishRollout } = chartIn(api);
+
+  await t.test('a failed upgrade from the 0.3.0 chart leaves restarted and evicted pods their config', async () => {
+    await api.shell(`git -C '${projectRoot}' archive --prefix released/ ${RELEASE_WITHOUT_CONTROLLER}:deploy/helm | tar -x
+      helm install sluice ./released --set image.repository=sluice ${retention('1')}`);
+    await expect(undefined, '1 1 1');
+    for (const id of [0, 1, 2]) await report(id, 'ready');
+    await upgrade(retention('never'));
+    await expect(2, '1 1 never');
+    await report(0, 'down');
+    await api.shell('kubectl delete pod sluice-1');
+    await expect(2, '1 1 never');
+    for (const id of [0, 1]) await report(id, 'ready');
+  });
+
+  await t.test('the partition drops before a broker is ready, and rises again if it crashes', async () => {
+    await upgrade(retention('2'));
+    await expect(2, '1 1 2');
+    await report(2, 'started');
+    await expect(1, '1 1 2');
+    await report(2, 'down');
+    await expect(2, '1 1 2');
+    await finishRollout('1', '2');
+  });
+
+  await t.test('Helm can repair a rollout that has stalled midway', async () => {
+    await upgrade(retention('3'));
+    await expect(2, '2 2 3');
+    await report(2, 'ready');
+    await expect(1, '2 3 3');
+    await upgrade('');
+    await expect(1, '2 3 3');
+    await upgrade(`--set updateStrategy=OnDelete ${retention('2')}; kubectl delete pod sluice-1`);
+    await expect(undefined, '2 2 3');
+    await report(1, 'ready');
+    await upgrade('--set updateStrategy=RollingUpdate');
+    await expect(2, '2 2 2');
+    await report(2, 'ready');
+  });
+
+  await t.test('a change without Helm reaches every pod, and the partition follows scaling', async () => {
+    await api.shell('kubectl rollout restart statefulset/sluice');
+    await finishRollout('2', '2');
+    await upgrade('--set replicas=4');
+    await expect(3, '2 2 2 2');
+    await report(3, 'ready');
+  });
+
+  await t.test('a rollback to the 0.3.0 chart removes the partition', async () => {
+    await api.shell('helm rollback sluice 1');
+    await expect(undefined, '2 2 1');
+  });
+});
+
+function chartIn(api: ApiServer) {
+  const startControllers = rolloutControllerStarter(api);
+  const readSet = () => api.request('GET', 'apis/apps/v1', 'statefulsets/sluice');
+  const upgrade = async (flags: string) => {
+    await api.shell(`helm upgrade sluice deploy/helm --reuse-values ${flags}`);
+    await startControllers();
+  };
+  const report = (id: number, state: 'down' | 'started' | 'ready') => {
+    const ready = state === 'ready';
+    const status = {
+      phase: 'Running',
+      conditions: [{ type: 'Ready', status: ready ? 'True' : 'False', lastTransitionTime: '2020-01-01T00:00:00Z' }],
+      containerStatuses: [{ name: 'sluice', started: state !== 'down', ready }],
+    };
+    return api.request('PATCH', 'api/v1', `pods/sluice-${id}/status`, { status });
+  };
+  /** `retentions` has the configured retention of each pod. */
+  const expect = (partition: number | undefined, retentions: string) =>
+    eventually(async () => {
+      const [{ spec, metadata }, pods] = [await readSet(), await api.list('api/v1', 'pods')];
+      const hours = pods.map((pod) => /hours=(\w+)/.exec(pod.metadata.annotations['sluice/server.properties'])![1]);
+      assert.deepEqual([spec.updateStrategy.rollingUpdate?.partition, hours.join(' ')], [partition, retentions]);
+      assert.ok(metadata.managedFields.every(({ manager }) => manager !== 'sluice-rollout'));
+    });
+  const finishRollout = async (from: string, to: string) => {
+    for (const id of [2, 1, 0]) {
+      await eventually(async () => assert.equal((await readSet()).status.updatedReplicas, 3 - id));
+      await expect(id, [0, 1, 2].map((each) => (each < id ? from : to)).join(' '));
+      await report(id, 'ready');
+    }
+    await expect(2, `${to} ${to} ${to}`);
+  };
+  return { upgrade, report, expect, finishRollout };
+}
