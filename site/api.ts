@@ -10,7 +10,9 @@ import {
 } from 'typedoc';
 import { load as loadMarkdown, MarkdownPageEvent, type PluginOptions } from 'typedoc-plugin-markdown';
 import { FULL_ENTRIES } from '../scripts/build/packages.ts';
+import { scopeNames } from '../scripts/release/scoped-pages.ts';
 import { PAGES, ROOT } from './paths.ts';
+import { PUBLICATION } from './publication.ts';
 
 const TYPES = join(ROOT, 'dist', 'commonjs', 'types');
 const MIN_METHODS = 200;
@@ -59,6 +61,7 @@ export async function writeApi(): Promise<ApiPage[]> {
     const { model, url } = page;
     // The site shows HTML as text.
     page.contents = page.contents?.replaceAll(/<a id="[^"]*"><\/a> /g, '');
+    if (PUBLICATION !== undefined) page.contents &&= scopeNames(page.contents, PUBLICATION.names);
     pages.push({ name: model.name, source: sourceOf(model as DeclarationReflection), link: `/api/${url}` });
   });
   await app.generateOutputs(project);
@@ -68,9 +71,10 @@ export async function writeApi(): Promise<ApiPage[]> {
 
 /** Gives each module the name that programs import. The comment of its file is for contributors. */
 function nameEntries(project: ProjectReflection): void {
+  const name = PUBLICATION?.names.full ?? 'sluice';
   for (const [entry, path] of Object.entries(FULL_ENTRIES)) {
     const module = project.children!.find((each) => sourceOf(each) === `src/${path}.ts`)!;
-    module.name = entry === 'index' ? 'sluice' : `sluice/${entry}`;
+    module.name = entry === 'index' ? name : `${name}/${entry}`;
     module.comment = undefined;
   }
 }

@@ -1,8 +1,10 @@
 /** Copies the manual for VitePress, with every file of the repository that its links lead to. All keep their paths. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, extname, join, posix } from 'node:path';
+import { scopePage } from '../scripts/release/scoped-pages.ts';
 import type { ApiPage } from './api.ts';
 import { BASE, PAGES, ROOT } from './paths.ts';
+import { PUBLICATION } from './publication.ts';
 
 /** Matches code too, so that nothing in it is taken for a link. */
 const CODE_OR_LINK = /^ *```[\s\S]*?^ *```|`[^`\n]+`|\[((?:`[^`\n]+`|[^[\]`])*)\]\(([^)\s]+)\)/gm;
@@ -51,7 +53,8 @@ function pageOf(path: string): string {
 
 function markdownOf(path: string): string {
   if (isFolder(path)) return folderPage(path);
-  const text = readFileSync(join(ROOT, path), 'utf8');
+  const source = readFileSync(join(ROOT, path), 'utf8');
+  const text = PUBLICATION === undefined ? source : scopePage(posix.normalize(path), source, PUBLICATION);
   if (path.endsWith('.md')) return text;
   const extension = extname(path).slice(1);
   // Highlighting is the slowest part of the build, so only examples get it.

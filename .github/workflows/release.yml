@@ -1,5 +1,6 @@
 # scripts/release/release-step.ts has the logic, and CONTRIBUTING.md lists the variables and secrets.
-# Nothing is published unless every build job has passed.
+# Nothing is published unless every build job has passed and every registry has accepted the credentials.
+# npm and PyPI trust this file by its name, together with the environment `release`.
 name: Release
 
 on:
@@ -25,6 +26,7 @@ jobs:
       - run: npm run release:step -- packages "$GITHUB_REF_NAME" "$NPM_SCOPE"
         env:
           NPM_SCOPE: ${{ vars.NPM_SCOPE }}
+          IMAGE_NAME: ${{ vars.IMAGE_NAME }}
       - uses: actions/upload-artifact@v4
         with:
           name: packages
@@ -83,15 +85,46 @@ jobs:
       - run: npm run release:step -- site "$BASE_PATH"
         env:
           BASE_PATH: ${{ steps.pages.outputs.base_path }}
+          NPM_SCOPE: ${{ vars.NPM_SCOPE }}
+          IMAGE_NAME: ${{ vars.IMAGE_NAME }}
       - uses: actions/upload-pages-artifact@v4
         with:
           path: dist/release/site
 
-  publish-packages:
+  check-access:
     needs: [packages, wheel, image, site]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release
+    permissions:
+      contents: read
+      id-token: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/prepare-release
+      - uses: actions/download-artifact@v5
+        with:
+          pattern: packages*
+          path: dist/release/packages
+          merge-multiple: true
+      - run: npm run release:step -- check-access "$NPM_REGISTRY" "$PYPI_UPLOAD_URL" "$IMAGE_NAME"
+        env:
+          NPM_REGISTRY: ${{ vars.NPM_REGISTRY }}
+          PYPI_UPLOAD_URL: ${{ vars.PYPI_UPLOAD_URL }}
+          IMAGE_NAME: ${{ vars.IMAGE_NAME }}
+          IMAGE_USER: ${{ vars.IMAGE_USER }}
+          IMAGE_TOKEN: ${{ secrets.IMAGE_TOKEN }}
+
+  publish-packages:
+    needs: [check-access]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    environment: release
+    permissions:
+      contents: read
+      id-token: write
     steps:
       - uses: actions/checkout@v5
         with:
@@ -105,13 +138,15 @@ jobs:
       - run: npm run release:step -- publish-packages "$NPM_REGISTRY"
         env:
           NPM_REGISTRY: ${{ vars.NPM_REGISTRY }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
 
   publish-wheels:
-    needs: [packages, wheel, image, site]
+    needs: [publish-packages]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release
+    permissions:
+      contents: read
+      id-token: write
     steps:
       - uses: actions/checkout@v5
         with:
@@ -125,10 +160,9 @@ jobs:
       - run: npm run release:step -- publish-wheels "$PYPI_UPLOAD_URL"
         env:
           PYPI_UPLOAD_URL: ${{ vars.PYPI_UPLOAD_URL }}
-          PYPI_TOKEN: ${{ secrets.PYPI_TOKEN }}
 
   publish-image:
-    needs: [packages, wheel, image, site]
+    needs: [publish-wheels]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release
@@ -150,7 +184,7 @@ jobs:
 
   # The site describes the new version, so it follows the packages.
   publish-site:
-    needs: [publish-packages, publish-wheels, publish-image]
+    needs: [publish-image]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: github-pages
@@ -159,3 +193,18 @@ jobs:
       id-token: write
     steps:
       - uses: actions/deploy-pages@v4
+
+  # Also runs after a cancellation, which would otherwise leave no error.
+  report-incomplete:
+    needs: [check-access, publish-packages, publish-wheels, publish-image, publish-site]
+    if: always() && needs.check-access.result == 'success' && needs.publish-site.result != 'success'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - run: |
+          echo "::error title=Release $GITHUB_REF_NAME is incomplete::$RESULTS. Fix the cause and rerun the failed jobs."
+          exit 1
+        env:
+          RESULTS: >-
+            npm: ${{ needs.publish-packages.result }}, PyPI: ${{ needs.publish-wheels.result }},
+            image: ${{ needs.publish-image.result }}, site: ${{ needs.publish-site.result }}

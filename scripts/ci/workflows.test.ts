@@ -41,8 +41,15 @@ test('each job has a time limit, and each test job has the history from which it
 test('the release workflow runs each release step, and publishes only after every build', () => {
   const steps = matches(read('scripts/release/release-step.ts'), /^ {2}(?:async )?'?([a-z-]+)'?\(.*\) \{$/gm);
   assert.deepEqual(matches(WORKFLOWS.join(''), /release:step -- ([a-z-]+)/g), steps);
-  const builds = steps.filter((step) => !step.startsWith('publish-'));
-  for (const job of having(JOBS, 'secrets.')) assert.ok(job.includes(`needs: [${builds.join(', ')}]`), job);
+  const firstWithCredentials = steps.indexOf('check-access');
+  let previous = steps.slice(0, firstWithCredentials).join(', ');
+  for (const name of [...steps.slice(firstWithCredentials), 'publish-site']) {
+    having(JOBS, `  ${name}:\n    needs: [${previous}]`);
+    previous = name;
+  }
+  for (const job of having(JOBS, 'secrets.')) assert.match(job, /^ {2}(check-access|publish-image):/);
+  for (const job of [...having(JOBS, 'NPM_REGISTRY'), ...having(JOBS, 'PYPI_UPLOAD_URL')])
+    assert.match(job, /environment: release\n.*id-token: write/s);
 });
 
 test('each job that runs a .ci script uses prepare-linux, and each matrix job has its own cache', () => {

@@ -76,5 +76,5 @@ test('npm prompts for a one-time password, and republishing is skipped only if t
   const repeated = await publish();
   assert.deepEqual([repeated.exitCode, repeated.wasAsked], [0, false], repeated.output);
   await pack('second');
-  assert.match((await publish()).output, /npm publish ended with 1/);
+  assert.match((await publish()).output, /already published with different contents/);
 });

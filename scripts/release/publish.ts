@@ -1,13 +1,32 @@
-/** Publishes a tarball to the registry that npm is configured for. */
+/** Publishes tarballs to the registry that npm is configured for. */
+import { basename } from 'node:path';
 import { npm, npmInTerminal, parsePackOutput } from './run-npm.ts';
 
-/**
- * A release has several packages, and a wrong or late second factor can end it between two. So that it can be repeated, this does
- * nothing if the registry already has the same bytes. The registry refuses other bytes.
- */
+/** No registry publishes several files atomically, so a failure says which ones are missing. */
+export async function publishEach(files: readonly string[], publish: (file: string) => unknown): Promise<void> {
+  const list = (paths: readonly string[]) => paths.map((path) => basename(path)).join(', ') || 'none';
+  for (const [index, file] of files.entries()) {
+    try {
+      await publish(file);
+    } catch (error) {
+      const state = `Published: ${list(files.slice(0, index))}. Remaining: ${list(files.slice(index))}.`;
+      throw new Error(`${(error as Error).message}\nThe release is incomplete. ${state} Fix the cause and retry.`);
+    }
+  }
+}
+
+/** Does nothing if the registry already has the same bytes, so that an incomplete release can be retried. */
 export async function publishTarball(folder: string, tarball: string): Promise<void> {
-  const { id, integrity } = parsePackOutput(await npm(folder, 'pack', '--dry-run', '--json', tarball));
-  const published = await npm(folder, 'view', id, 'dist.integrity').catch(() => undefined);
+  if ((await lookUpTarball(folder, tarball)).isPublished) return;
   // The list of files, which npm prints as a notice, would push all else off the screen.
-  if (published !== integrity) npmInTerminal(folder, 'publish', '--access', 'public', '--loglevel', 'warn', tarball);
+  npmInTerminal(folder, 'publish', '--access', 'public', '--loglevel', 'warn', tarball);
+}
+
+/** Rejects if the registry has other bytes for this version, which it would never replace. */
+export async function lookUpTarball(folder: string, tarball: string): Promise<{ name: string; isPublished: boolean }> {
+  const { id, name, integrity } = parsePackOutput(await npm(folder, 'pack', '--dry-run', '--json', tarball));
+  const published = await npm(folder, 'view', id, 'dist.integrity').catch(() => undefined);
+  if (published && published !== integrity)
+    throw new Error(`${id} is already published with different contents; release a new version`);
+  return { name, isPublished: published === integrity };
 }

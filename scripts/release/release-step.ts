@@ -2,9 +2,11 @@
  * Runs one step of .github/workflows/release.yml. Build steps write to dist/release/ and try what they have built. Publish
  * steps upload those files to the destination that you name, and have no default.
  *
- * usage: npm run release:step -- packages TAG SCOPE | wheel | image | site [BASE_PATH]
- *        npm run release:step -- publish-packages REGISTRY_URL   (token in NPM_TOKEN)
- *        npm run release:step -- publish-wheels UPLOAD_URL       (token in PYPI_TOKEN)
+ * usage: npm run release:step -- packages TAG SCOPE | wheel | image
+ *        npm run release:step -- site [BASE_PATH]                (names in NPM_SCOPE and IMAGE_NAME)
+ *        npm run release:step -- check-access REGISTRY_URL UPLOAD_URL HOST/NAME
+ *        npm run release:step -- publish-packages REGISTRY_URL   (trusted publishing, or a token in NPM_TOKEN)
+ *        npm run release:step -- publish-wheels UPLOAD_URL       (trusted publishing, or a token in PYPI_TOKEN)
  *        npm run release:step -- publish-image HOST/NAME         (credentials in IMAGE_USER and IMAGE_TOKEN)
  */
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,10 +15,11 @@ import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-
 import { builtPath, projectRoot } from '../../test/harness/system/paths.ts';
 import { packageNames } from '../build/packages.ts';
 import { runAsProgram } from '../run-as-program.ts';
-import { publishTarball } from './publish.ts';
+import { lookUpTarball, publishEach, publishTarball } from './publish.ts';
 import { release } from './release.ts';
 import { npmInTerminal, run, runInTerminal } from './run-npm.ts';
 import { smokeTest } from './smoke-test.ts';
+import { checkNpmPublisher, mintPypiToken } from './trusted-publishing.ts';
 
 /** `scratch` is an empty directory that is removed after the step. */
 type Step = (scratch: string, ...parameters: (string | undefined)[]) => Promise<void> | void;
@@ -73,43 +76,40 @@ const STEPS: Readonly<Record<string, Step>> = {
   },
 
   site(_scratch, basePath = '') {
+    process.env['SLUICE_SITE_SCOPE'] = required('NPM_SCOPE', process.env['NPM_SCOPE']);
+    required('IMAGE_NAME', process.env['IMAGE_NAME']);
     process.env['SLUICE_SITE_BASE'] = `${basePath.replace(/\/$/, '')}/`;
     npmInTerminal(projectRoot, 'run', 'docs:build');
     cpSync(join(projectRoot, 'site', 'dist', 'html'), emptyOutput('site'), { recursive: true });
   },
 
-  async 'publish-packages'(scratch, registry) {
-    const url = new URL(required('the registry URL', registry).replace(/\/?$/, '/'));
-    required('NPM_TOKEN', process.env['NPM_TOKEN']);
-    // The user's own file could send a scope to another registry. npm expands the variable itself.
-    const config = join(scratch, 'npmrc');
-    writeFileSync(config, `//${url.host}${url.pathname}:_authToken=\${NPM_TOKEN}\n`);
-    for (const name of Object.keys(process.env))
-      if (/^npm_config_.*(registry|userconfig)$/i.test(name)) delete process.env[name];
-    Object.assign(process.env, { npm_config_userconfig: config, npm_config_registry: url.href });
-    for (const tarball of built('packages')) await publishTarball(scratch, tarball);
+  async 'check-access'(scratch, registry, uploadUrl, image) {
+    const { host, authFile } = writeImageCredentials(scratch, image);
+    await pypiToken(required('the upload URL', uploadUrl));
+    // Without a user name, Podman verifies the stored credentials.
+    await run(scratch, 'podman', ['login', '--authfile', authFile, host]);
+    // This comes last, because its remedy for a first release is to publish the packages manually.
+    await prepareNpm(scratch, registry);
   },
 
-  'publish-wheels'(scratch, uploadUrl) {
-    const options = [
-      '--non-interactive',
-      '--repository-url',
-      required('the upload URL', uploadUrl),
-      '--username',
-      '__token__',
-    ];
-    const [wheels, token] = [built('wheels'), required('PYPI_TOKEN', process.env['PYPI_TOKEN'])];
+  async 'publish-packages'(scratch, registry) {
+    await prepareNpm(scratch, registry);
+    await publishEach(built('packages'), (tarball) => publishTarball(scratch, tarball));
+  },
+
+  async 'publish-wheels'(scratch, uploadUrl) {
+    const url = required('the upload URL', uploadUrl);
+    const wheels = built('wheels');
     const twine = join(installPython(scratch, [TWINE]), 'twine');
-    runInTerminal(scratch, twine, ['upload', ...options, ...wheels], { TWINE_PASSWORD: token });
+    const upload = ['upload', '--non-interactive', '--repository-url', url, '--username', '__token__'];
+    const variables = { TWINE_PASSWORD: await pypiToken(url) };
+    // PyPI accepts a file again if it is identical. --skip-existing would also hide one that differs.
+    await publishEach(wheels, (wheel) => runInTerminal(scratch, twine, [...upload, wheel], variables));
   },
 
   async 'publish-image'(scratch, name) {
-    const host = /^([^/]*[.:][^/]*)\/./.exec(name ?? '')?.[1];
-    if (host === undefined) throw new Error('name the image with its registry, as in registry.example.com/acme/sluice');
-    const credentials = ['IMAGE_USER', 'IMAGE_TOKEN'].map((variable) => required(variable, process.env[variable]));
+    const { authFile } = writeImageCredentials(scratch, name);
     const archives = built('images');
-    const authFile = join(scratch, 'auth.json');
-    writeFileSync(authFile, JSON.stringify({ auths: { [host]: { auth: btoa(credentials.join(':')) } } }));
     const list = `localhost/sluice-release:${version}`;
     await run(projectRoot, 'podman', ['manifest', 'create', list]);
     try {
@@ -131,6 +131,35 @@ const STEPS: Readonly<Record<string, Step>> = {
     }
   },
 };
+
+/** Points npm at the registry, and checks every package before the first one is published. */
+async function prepareNpm(scratch: string, registry: string | undefined): Promise<void> {
+  const url = new URL(required('the registry URL', registry).replace(/\/?$/, '/'));
+  const hasToken = Boolean(process.env['NPM_TOKEN']);
+  // The user's own file could send a scope to another registry. npm expands the variable itself.
+  const config = join(scratch, 'npmrc');
+  writeFileSync(config, hasToken ? `//${url.host}${url.pathname}:_authToken=\${NPM_TOKEN}\n` : '');
+  for (const name of Object.keys(process.env))
+    if (/^npm_config_.*(registry|userconfig)$/i.test(name)) delete process.env[name];
+  Object.assign(process.env, { npm_config_userconfig: config, npm_config_registry: url.href });
+  for (const tarball of built('packages')) {
+    const { name, isPublished } = await lookUpTarball(scratch, tarball);
+    if (!isPublished && !hasToken) await checkNpmPublisher(url, name);
+  }
+}
+
+async function pypiToken(uploadUrl: string): Promise<string> {
+  return process.env['PYPI_TOKEN'] || mintPypiToken(uploadUrl);
+}
+
+function writeImageCredentials(scratch: string, image = ''): { host: string; authFile: string } {
+  const host = /^([^/]*[.:][^/]*)\/./.exec(image)?.[1];
+  if (host === undefined) throw new Error('name the image with its registry, as in registry.example.com/acme/sluice');
+  const credentials = ['IMAGE_USER', 'IMAGE_TOKEN'].map((variable) => required(variable, process.env[variable]));
+  const authFile = join(scratch, 'auth.json');
+  writeFileSync(authFile, JSON.stringify({ auths: { [host]: { auth: btoa(credentials.join(':')) } } }));
+  return { host, authFile };
+}
 
 /** An unset variable of a workflow arrives as an empty string. */
 function required(what: string, value: string | undefined): string {

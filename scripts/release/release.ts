@@ -10,7 +10,7 @@ import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-
 import { projectRoot } from '../../test/harness/system/paths.ts';
 import { packageNames } from '../build/packages.ts';
 import { runAsProgram } from '../run-as-program.ts';
-import { publishTarball } from './publish.ts';
+import { publishEach, publishTarball } from './publish.ts';
 import { npm, run } from './run-npm.ts';
 import { smokeTest } from './smoke-test.ts';
 
@@ -61,11 +61,12 @@ export async function release({
     for (const path of tarballs) cpSync(path, join(directory, basename(path)));
     // An earlier run without --publish may have set the tag.
     if (tagged === '') await git(root, 'tag', '--annotate', '--message', `Sluice ${version}`, tag, commit);
-    for (const name of names) {
+    await publishEach(names, async (name) => {
       await publish?.(join(directory, name));
       log(`${name} is ${publish === undefined ? 'ready; --publish publishes it' : 'published'}.`);
-    }
-    log(`Next: git push origin ${tag}`);
+    });
+    // The workflow builds its own tarballs, which the registry would reject for a published version.
+    if (publish === undefined) log(`Next: git push origin ${tag}`);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -26,6 +26,7 @@ export function runInTerminal(cwd: string, command: string, parameters: readonly
 
 interface PackedPackage {
   readonly id: string;
+  readonly name: string;
   readonly integrity: string;
   readonly files: readonly { readonly path: string }[];
 }

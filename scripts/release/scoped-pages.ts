@@ -1,29 +1,114 @@
-/** Adapts the pages of a package to its scope in a registry. Without that, they would name somebody else's package. */
+/**
+ * Adapts the manual to a release, for the packages and the site. In the repository, it installs from a clone and imports `sluice`,
+ * which on npm is somebody else's package.
+ */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import type { PackageNames } from '../build/packages.ts';
 
-/** The name of a package in an import, or as code in a sentence. There, `sluice` alone is the command, except after "package". */
-const PACKAGE_NAME =
-  /(?<=(?:from |import\(|require\()')sluice(?:-client)?(?=['/])|(?<=`)sluice(?:-(?:client|kafkajs)(?=[`/])|(?=\/))|(?<=package `)sluice(?=`)/g;
-const KAFKAJS_FILE = /file:(?:\.\/)?sluice-kafkajs-([\d.]+)\.tgz/g;
-const UNPUBLISHED = 'Sluice is not published yet.';
-const PUBLISHED = 'The README of each published package shows how to install it from the registry.';
+export interface Publication {
+  readonly names: PackageNames;
+  /** The name of the container image. Without it, the release has only npm packages: no image and no wheels. */
+  readonly image?: string | undefined;
+}
+
+type Passage = readonly [page: string, pattern: RegExp, replacement: string];
+
+/** `sluice` alone is the command, except in an import, after "package", and in a link to the entry point. */
+const PACKAGE_NAMES = [
+  /(?<=(?:from |import\(|require\()['"])sluice(?:-client)?(?=['"])/g,
+  /(?<=['"`])sluice(?:-client)?(?=\/(?:kafkajs|producer|testing)\b)/g,
+  /(?<=`)sluice-(?:client|kafkajs)(?=`)/g,
+  /(?<=package `)sluice(?=`)|(?<=\[`)sluice(?=`\]\(\.\.\/src\/index\.ts)/g,
+];
+
+/** `path` is relative to the repository. Throws if a page no longer has a passage that must be replaced. */
+export function scopePage(path: string, text: string, { names, image }: Publication): string {
+  let result = text;
+  for (const [page, pattern, replacement] of [...npmPassages(names), ...(image ? imageAndWheelPassages(image) : [])]) {
+    if (page !== path) continue;
+    if (result.search(pattern) < 0) throw new Error(`${path} does not match ${pattern}: update scoped-pages.ts`);
+    result = result.replace(pattern, replacement);
+  }
+  return scopeNames(result, names);
+}
+
+export function scopeNames(text: string, names: PackageNames): string {
+  const scope = names.full.slice(0, names.full.indexOf('/'));
+  return PACKAGE_NAMES.reduce((result, pattern) => result.replace(pattern, `${scope}/$&`), text)
+    .replace(/file:(?:\.\/)?sluice-kafkajs-([\d.]+)\.tgz/g, `npm:${names.kafkajs}@^$1`)
+    .replace(/npm:sluice-kafkajs@([\d.]+)\.\d+/g, `npm:${names.kafkajs}@$1.x`)
+    .replace('"sluice": "file:../.."', `"${names.full}": "latest"`);
+}
 
 /** `folder` has the files of the package `own`. */
-export function scopePages(folder: string, own: keyof PackageNames, names: PackageNames): void {
-  const scope = names.full.slice(0, names.full.indexOf('/'));
+export function scopePages(folder: string, own: keyof PackageNames, publication: Publication): void {
+  const { names } = publication;
   for (const path of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
     if (!path.endsWith('.md')) continue;
-    const text = readFileSync(join(folder, path), 'utf8')
-      .replace(PACKAGE_NAME, (name) => `${scope}/${name}`)
-      .replaceAll(UNPUBLISHED, PUBLISHED);
+    const source = readFileSync(join(folder, path), 'utf8');
+    const text = own === 'full' ? scopePage(path.replaceAll(sep, '/'), source, publication) : scopeNames(source, names);
     writeFileSync(join(folder, path), path === 'README.md' ? withInstallation(text, own, names[own]) : text);
   }
 }
 
+function npmPassages({ full, client, kafkajs }: PackageNames): Passage[] {
+  return [
+    ['README.md', /run in the clone, or in any project/, 'run in any project'],
+    ['README.md', /Sluice is not published yet\./, `Always install \`${full}\` with its scope.`],
+    ['README.md', /Run in a clone of this repository \|/, 'Run |'],
+    ['README.md', /`npm install && npm pack .*`/, `\`npm install -g ${full}\``],
+    ['README.md', /Run `npm install && npm run packages`.* there/, `\`npm install ${full}\``],
+    ['README.md', /Build the packages as above.*`/, `\`npm install ${client}\``],
+    ['README.md', /(?<=\| )`(?:npm install && npm run archive|docker build)/g, 'In a clone: $&'],
+    ['docs/clients.md', /Sluice is not published yet\..*?\.tgz\n```/s, shell(`npm install ${full}`)],
+    [
+      'docs/client-reference.md',
+      /Running \[`npm run packages`\].*?\.tgz`\./s,
+      `Sluice has three npm packages. Install one by name, for example with \`npm install ${client}\`.`,
+    ],
+    [
+      'docs/kafkajs.md',
+      /\*\*1\. Build the package\..*?(?=\*\*3\.)/s,
+      `**1. Check that your registry serves the package.** Run \`npm view ${kafkajs} version\`.\n\n` +
+        '**2. Find the dependencies that use KafkaJS.** Run `npm ls kafkajs`. They will all use the replacement.\n\n',
+    ],
+    [
+      'docs/deployment.md',
+      /Build the package once.*?\n```\n/s,
+      `Install the package on each machine:\n\n${shell(`npm install -g ${full}`)}\n`,
+    ],
+    ['docs/deployment.md', /assume that your copy of this repository .*:/, 'start a broker for your tests:'],
+    ['docs/deployment.md', /.*actions\/checkout.*\n.*OWNER\/sluice.*\n/, ''],
+    ['docs/deployment.md', /cd \.sluice && .*/, `npm install -g ${full}`],
+    ['docs/troubleshooting.md', /\.\/sluice-\*\.tgz/, full],
+    ['docs/upgrading.md', /`npm install -g \.\/\*\.tgz`.*/, `\`npm install -g ${full}@VERSION\`.`],
+  ];
+}
+
+function imageAndWheelPassages(image: string): Passage[] {
+  return [
+    ['README.md', /In a clone: .*\.whl`/, '`pip install pytest-sluice`'],
+    ['README.md', /In a clone: `docker build.*`/, `\`docker pull ${image}\``],
+    ['docs/testing.md', /can be packaged as a Python wheel/, 'is available as a Python wheel'],
+    ['docs/testing.md', /npm run archive -- --wheel.*\npip install .*/, 'pip install pytest-sluice'],
+    [
+      'docs/containers.md',
+      /The\simage has not been published.*?docker build[^\n]*/s,
+      `Pull the image, give it the short name that this page uses, and run it:\n\n\`\`\`sh\ndocker pull ${image}\ndocker tag ${image} sluice`,
+    ],
+    ['docs/kubernetes.md', /Build \[the container image\].*Then run/, 'Run'],
+    ['docs/kubernetes.md', /push the new image and /, ''],
+    ['docs/kubernetes.md', /registry\.example\.com\/sluice/g, image],
+  ];
+}
+
 function withInstallation(readme: string, own: keyof PackageNames, name: string): string {
-  if (own === 'kafkajs') return readme.replace(KAFKAJS_FILE, (_, version) => `npm:${name}@^${version}`);
+  if (own === 'kafkajs') return readme;
   const commands = [`npm install ${name}`, ...(own === 'full' ? [`npm install -g ${name}    # only the command`] : [])];
-  return readme.replace('\n\n', `\n\n\`\`\`sh\n${commands.join('\n')}\n\`\`\`\n\n`);
+  return readme.replace('\n\n', `\n\n${shell(commands.join('\n'))}\n\n`);
+}
+
+function shell(commands: string): string {
+  return `\`\`\`sh\n${commands}\n\`\`\``;
 }

@@ -34,8 +34,10 @@ async function main(): Promise<void> {
       client: await fillClient(join(folder, 'client'), names.client),
       kafkajs: fillKafkajs(join(folder, 'kafkajs'), names.kafkajs, values.scope !== undefined),
     };
+    for (const each of Object.values(folders)) addRepository(each);
     if (values.scope !== undefined)
-      for (const own of ['full', 'client', 'kafkajs'] as const) scopePages(folders[own], own, names);
+      for (const own of ['full', 'client', 'kafkajs'] as const)
+        scopePages(folders[own], own, { names, image: process.env['IMAGE_NAME'] });
     const tarballs = await npm(folder, 'pack', '--silent', '--pack-destination', target, ...Object.values(folders));
     for (const name of tarballs.split('\n')) console.log(join(target, name.trim()));
   } finally {
@@ -82,6 +84,14 @@ function fillKafkajs(folder: string, name: string, isScoped: boolean): string {
   const version = standInVersion(isScoped ? readManifest(projectRoot).version : undefined);
   writeJson(join(folder, 'package.json'), { ...readManifest(folder), name, version });
   return folder;
+}
+
+/** npm rejects a package with provenance unless this field names the repository whose workflow publishes it. */
+function addRepository(folder: string): void {
+  const { GITHUB_SERVER_URL: server = 'https://github.com', GITHUB_REPOSITORY: name } = process.env;
+  if (!name) return;
+  const repository = { type: 'git', url: `git+${server}/${name}.git` };
+  writeJson(join(folder, 'package.json'), { ...readManifest(folder), repository });
 }
 
 function readManifest(folder: string) {

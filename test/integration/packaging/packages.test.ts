@@ -274,7 +274,10 @@ test('in an ES module, a transaction accepts a consumer created by a test cluste
   assert.deepEqual(await evaluate(large, program), ['lamp']);
 });
 
-test('a scope applies to all three package names, and the kafkajs replacement has its own version', async () => {
+test('a scope applies to all three package names, and the kafkajs replacement has its own version', async (t) => {
+  const { env } = process;
+  t.after(() => (process.env = env));
+  process.env = { ...env, GITHUB_SERVER_URL: 'https://git.example.com', GITHUB_REPOSITORY: 'Acme/sluice' };
   const scoped = await writeTarballs(home, '--scope', '@acme');
   const manifests = await Promise.all(
     Object.entries(scoped).map(([key, path]) => unpack(path, join(home, 'scoped'), key)),
@@ -283,6 +286,7 @@ test('a scope applies to all three package names, and the kafkajs replacement ha
     manifests.map(({ name }) => name),
     ['@acme/sluice', '@acme/sluice-client', '@acme/sluice-kafkajs'],
   );
+  for (const { repository } of manifests) assert.equal(repository.url, 'git+https://git.example.com/Acme/sluice.git');
   assert.match(manifests[2].version, /^2\.2\.\d{4,}$/);
   const read = (path: string): string => readFileSync(join(home, 'scoped', 'node_modules', path), 'utf8');
   assert.match(read('client/README.md'), /from '@acme\/sluice-client'.*`@acme\/sluice-client\/producer`/s);

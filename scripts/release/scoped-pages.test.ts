@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { projectRoot } from '../../test/harness/system/paths.ts';
+import { packageNames } from '../build/packages.ts';
+import { scopeNames, scopePage } from './scoped-pages.ts';
+
+const publication = { names: packageNames('acme'), image: 'images.example.com/acme/sluice' };
+const UNPUBLISHED =
+  /not (been )?published|sluice\S*\.(tgz|whl)|(from |import\(|require\()['"]sluice|(npx|npm install( -g)?) sluice|npm:sluice/;
+
+test('no published page imports an unscoped package, installs a local build, or calls Sluice unpublished', () => {
+  const pages = readdirSync(join(projectRoot, 'docs')).filter((name) => name.endsWith('.md'));
+  assert.ok(pages.length > 20);
+  for (const path of ['README.md', ...pages.map((name) => `docs/${name}`)]) {
+    const text = scopePage(path, readFileSync(join(projectRoot, path), 'utf8'), publication);
+    assert.equal(UNPUBLISHED.exec(text)?.[0], undefined, path);
+  }
+});
+
+test('the scope applies to entry points, but not to the command, file paths or client IDs', () => {
+  const others = "`sluice` `sluice/test-broker.ts` clientId: 'sluice'";
+  const scoped = scopeNames(`${others} 'sluice/testing/vitest'`, publication.names);
+  assert.equal(scoped, `${others} '@acme/sluice/testing/vitest'`);
+});
+
+test('reworded installation steps fail the build instead of being published', () => {
+  assert.throws(() => scopePage('docs/clients.md', 'Build it yourself.', publication), /clients\.md does not match/);
+});
