@@ -25,6 +25,7 @@ const RECORDS = 200;
 describe("the console's records API", () => {
   let broker: EmbeddedBroker;
   let cluster: Cluster;
+  const processes = new SchemaProcesses(systemClock);
 
   before(async () => {
     const topics = { orders: PARTITIONS, live: 1, sent: 2, files: 1, copy: 1 };
@@ -39,6 +40,7 @@ describe("the console's records API", () => {
     await producer.flush();
   });
   after(async () => {
+    await processes.close();
     await cluster.close();
     await broker.close();
   });
@@ -65,7 +67,7 @@ describe("the console's records API", () => {
       logger: silentLogger,
       schemas: new UserSchemas(
         { cluster, target: { options: { bootstrapServers: broker.bootstrapServers } }, guard: undefined },
-        { sources: {}, processes: new SchemaProcesses(systemClock), hasLoggedIn: false },
+        { sources: {}, processes, hasLoggedIn: false },
       ),
       snapshots: new Snapshots(new SnapshotReader(cluster, admin), systemClock),
     });
@@ -92,6 +94,29 @@ describe("the console's records API", () => {
     }
     return records;
   };
+
+  it('filters many small batches in few worker jobs, and pages through their matches', async (context) => {
+    await new Admin(cluster).createTopic({ name: 'trickle', partitions: 2 });
+    await using producer = new ProducerCore(cluster, { batchBytes: 1 });
+    for (let number = 0; number < 600; number++)
+      producer.write({ topic: 'trickle', partition: number % 2, value: `{"number":${number},"rest":${number % 25}}` });
+    await producer.flush();
+    const jobs = context.mock.method(UserSchemas.prototype, 'run');
+    for (const from of ['oldest', 'newest']) {
+      const numbers: number[] = [];
+      for (let next: string | null = from; next !== null; ) {
+        const page = await browse({ from: next, limit: '13', filter: 'value.rest == 0' }, 'trickle');
+        assert.ok(page.records.length <= 13);
+        numbers.push(...page.records.map(numberOf));
+        next = page.next;
+      }
+      assert.deepEqual(
+        numbers.sort((left, right) => left - right),
+        Array.from({ length: 24 }, (_, index) => 25 * index),
+      );
+    }
+    assert.ok(jobs.mock.callCount() < 200, `${jobs.mock.callCount()} jobs for 1200 batches`);
+  });
 
   for (const from of ['oldest', 'newest']) {
     it(`returns all records in pages from the ${from}, in the order of their timestamps`, async () => {

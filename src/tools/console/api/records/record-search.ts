@@ -3,8 +3,7 @@
  *
  * - Paging reads a window of offsets from every partition and returns the records in timestamp order, either oldest
  *   first or newest first.
- * - A search with a filter, or without a limit, scans all partitions forward and returns each batch's matches
- *   immediately.
+ * - A search with a filter, or without a limit, scans all partitions forward and returns matches as it finds them.
  * - A live view polls for new records twice a second. Without a filter, it starts with the newest page and reads only
  *   the latest records, however many were produced. With a filter, it returns only new records.
  */
@@ -13,36 +12,26 @@ import { PartitionError } from '../../../../client/base/errors.ts';
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { listOffsets } from '../../../../client/cluster/list-offsets.ts';
 import type { OffsetRequest } from '../../../../client/cluster/offset-request.ts';
-import { corruptBatchError } from '../../../../client/consumer/fetch-errors.ts';
-import { type ConsumedRecord, consumedRecord, type FetchedBatch } from '../../../../client/consumer/fetched-batch.ts';
 import type { Clock } from '../../../../common/base/clock.ts';
 import type { SluiceError } from '../../../../common/base/errors.ts';
 import { sleep } from '../../../../common/base/scheduling/waiting.ts';
 import type { Offset } from '../../../../common/base/units.ts';
-import { CorruptRecords } from '../../../../common/records/corrupt-records.ts';
-import type { TransactionOutcome } from '../api-types.ts';
-import type { Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
+import { BatchMatcher, type MatchedBatch, type MatchOptions } from './batch-matcher.ts';
 import { type Found, PartitionScan, takeInOrder } from './partition-scan.ts';
 import { type OffsetRange, RangeReader } from './range-reader.ts';
-import type { RecordFilter } from './record-filter.ts';
 import { formatStart, type SearchStart } from './search-start.ts';
 
-export interface RecordSearch<T> {
+export interface RecordSearch<T> extends MatchOptions<T> {
   readonly cluster: Cluster;
   readonly topic: string;
   readonly partitions: readonly number[];
   readonly start: SearchStart;
-  readonly filter: RecordFilter;
-  /** Decodes the records that pass `filter`, and may filter them further. */
-  readonly decoder?: TopicDecoder | undefined;
   /** Leaves out the records of aborted transactions. */
   readonly hidesAborted: boolean;
   /** Infinity for all matching records. */
   readonly limit: number;
   /** Continues with new records until the signal fires. */
   readonly isLive: boolean;
-  /** Called once for each matching record. Its buffers are valid only during the call. */
-  readonly render: (record: ConsumedRecord, transaction: TransactionOutcome | null, decoded: Decoded | undefined) => T;
   /** How long to wait for a broker that cannot reach tiered storage. */
   readonly tierTimeoutMs: number;
   readonly signal: AbortSignal;
@@ -64,8 +53,6 @@ export type SearchEvent<T> =
 /** Larger results are returned in partition order instead of timestamp order. */
 export const MAX_SORTED_RECORDS = 10_000;
 const MIN_WINDOW = 10;
-/** The maximum number of records from one batch that are queued for decoding. */
-const MAX_CANDIDATES = 500;
 /** The target size of one read window, summed over all partitions. */
 const WINDOW_BYTES = 64 * 1024 * 1024;
 const PROGRESS_INTERVAL_MS = 250;
@@ -177,7 +164,7 @@ class SearchRun<T> {
     const byPartition = new Map(this.#scans.map((scan) => [scan.partition, scan]));
     const ranges = this.#scans.filter(({ remaining }) => remaining > 0).map((scan) => scan.window(Infinity));
     if (ranges.length === 0 || this.#recordsLeft === 0) return;
-    for await (const each of this.#scan(ranges, () => this.#recordsLeft)) {
+    for await (const each of this.#scan(ranges, this.#recordsLeft)) {
       if (each.type !== 'batch') {
         yield each;
         continue;
@@ -214,10 +201,10 @@ class SearchRun<T> {
     }
   }
 
-  /** Scans the ranges and yields up to `room()` matches per batch, interleaved with progress events. */
+  /** Scans the ranges and yields each batch's matches and progress events. Stops after `maxMatches` matches. */
   async *#scan(
     ranges: readonly OffsetRange[],
-    capacity: () => number = () => Infinity,
+    maxMatches = Infinity,
   ): AsyncGenerator<ScannedBatch<T> | SearchEvent<T>, void, void> {
     const positions = new Map(ranges.map(({ partition, from }) => [partition, from]));
     const advance = (partition: number, to: Offset): void => {
@@ -225,51 +212,49 @@ class SearchRun<T> {
       positions.set(partition, to);
     };
     const ends = new Map(ranges.map(({ partition, before }) => [partition, before]));
-    for await (const batch of this.#reader.read(ranges)) {
-      if (batch instanceof PartitionError) {
-        yield { type: 'damage', error: batch };
+    let matchesLeft = maxMatches;
+    for await (const matched of this.#match(ranges, maxMatches)) {
+      if (matched instanceof PartitionError) {
+        yield { type: 'damage', error: matched };
         continue;
       }
-      const { partition, byteLength } = batch;
-      const { found, damage } = await this.#matches(batch, capacity());
-      if (damage !== undefined) yield { type: 'damage', error: damage };
-      const next =
-        found.length === capacity() ? found.at(-1)!.offset + 1 : Math.min(batch.lastOffset + 1, ends.get(partition)!);
-      advance(partition, next);
-      this.#scannedBytes += byteLength;
-      yield { type: 'batch', partition, found, next };
-      if (this.#search.clock.monotonicMs() >= this.#nextProgressMs) yield this.#progress();
+      for (const { batch, found, damage } of matched) {
+        const { partition, byteLength, lastOffset } = batch;
+        if (damage !== undefined) yield { type: 'damage', error: damage };
+        matchesLeft -= found.length;
+        const next = matchesLeft === 0 ? found.at(-1)!.offset + 1 : Math.min(lastOffset + 1, ends.get(partition)!);
+        advance(partition, next);
+        this.#scannedBytes += byteLength;
+        yield { type: 'batch', partition, found, next };
+        if (matchesLeft === 0) return;
+      }
+      if (this.#isProgressDue()) yield this.#progress();
     }
     for (const [partition, end] of ends) advance(partition, end);
   }
 
-  async #matches(batch: FetchedBatch, max: number): Promise<{ found: Found<T>[]; damage?: PartitionError }> {
-    const { filter, decoder, render } = this.#search;
-    const transaction = this.#reader.outcomeOf(batch);
-    const found: Found<T>[] = [];
-    const add = (record: ConsumedRecord, decoded?: Decoded): void => {
-      found.push({ offset: record.offset, timestamp: record.timestamp, item: render(record, transaction, decoded) });
-    };
-    let candidates: ConsumedRecord[] = [];
-    const decodeCandidates = async (): Promise<void> => {
-      const results = (await decoder?.decode(candidates, max - found.length)) ?? [];
-      for (const [index, decoded] of results.entries())
-        if (decoded && found.length < max) add(candidates[index]!, decoded);
-      candidates = [];
-    };
-    let damage: PartitionError | undefined;
+  async *#match(
+    ranges: readonly OffsetRange[],
+    maxMatches: number,
+  ): AsyncGenerator<MatchedBatch<T>[] | PartitionError, void, void> {
+    const matcher = new BatchMatcher(this.#search, maxMatches);
     try {
-      for (const cursor of filter.matches(batch, decoder && ((record) => decoder.mayHaveSchema(record)))) {
-        if (decoder === undefined) add(consumedRecord(batch, cursor));
-        else if (candidates.push(consumedRecord(batch, cursor)) >= MAX_CANDIDATES) await decodeCandidates();
-        if (found.length >= max) break;
+      for await (const batch of this.#reader.read(ranges)) {
+        const isDamaged = batch instanceof PartitionError;
+        if (!isDamaged) await matcher.add(batch, this.#reader.outcomeOf(batch));
+        if (isDamaged || matcher.isDue || this.#isProgressDue()) yield await matcher.flush();
+        if (isDamaged) yield batch;
       }
     } catch (error) {
-      if (!(error instanceof CorruptRecords)) throw error;
-      damage = corruptBatchError(batch, error);
+      // The user still gets the matches that were read before a fetch failed.
+      if (!this.#search.signal.aborted) yield await matcher.flush();
+      throw error;
     }
-    if (candidates.length > 0) await decodeCandidates();
-    return { found, damage };
+    yield await matcher.flush();
+  }
+
+  #isProgressDue(): boolean {
+    return this.#search.clock.monotonicMs() >= this.#nextProgressMs;
   }
 
   #progress(): SearchEvent<T> {
