@@ -53,6 +53,10 @@ const MAX_SUGGESTED_ELECTIONS = 5;
 /** Limits the length of the suggested command. The next run lists the remaining topics. */
 const MAX_NAMED_TOPICS = 5;
 
+export function startBrokerRemedy(id: BrokerId): string {
+  return `Start broker ${id} (docs/operations.md, "Start a stopped broker").`;
+}
+
 export function checkBrokers(state: ClusterState, findings: Findings, outage: Outage = NO_OUTAGE): void {
   const { brokers, partitions } = state;
   const remedyFor = (id: BrokerId): string | Advice => {
@@ -60,10 +64,10 @@ export function checkBrokers(state: ClusterState, findings: Findings, outage: Ou
     // A reassignment needs a leader to replicate from and a broker that has no replica yet.
     const canMove = ({ leader, replicas }: ClusterPartition) =>
       !replicas.includes(id) || (leader >= 0 && replicas.length <= others);
-    if (outage.isFrozen || outage.silent.size > 0 || !partitions.every(canMove)) return `Start broker ${id}.`;
+    if (outage.isFrozen || outage.silent.size > 0 || !partitions.every(canMove)) return startBrokerRemedy(id);
     const commands: Command[] = [{ verb: 'cluster drain', options: ['--execute', '--watch'], names: [`${id}`] }];
     if (brokers.some((broker) => broker.id === id)) commands.push({ verb: 'cluster unregister', names: [`${id}`] });
-    return { remedy: `Start broker ${id}. If it is permanently lost, remove it from the cluster.`, commands };
+    return { remedy: `${startBrokerRemedy(id)} If it is permanently lost, remove it from the cluster.`, commands };
   };
   for (const { id } of brokers.filter(({ fenced }) => fenced)) {
     findings.warning(

@@ -16,6 +16,7 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { brokerClockIn } from '../../../common/security/oauth/token-times.ts';
 import { isWildcard } from '../../config/listeners.ts';
 import { remedyForRejectedToken } from './clock-checks.ts';
+import { startBrokerRemedy } from './cluster-checks.ts';
 import type { Findings } from './findings.ts';
 
 const SLOW_RESPONSE_MS = 500;
@@ -164,7 +165,7 @@ function reportSilentBroker(
 ): void {
   const action =
     systemCodeOf(error) === 'ECONNREFUSED'
-      ? `Start broker ${id}.`
+      ? startBrokerRemedy(id)
       : `Check the host of broker ${id}, and whether the broker has reached max.connections. If the broker is hung, check its log and restart it.`;
   const remedy = `${action} If it is running and serving other clients, check firewalls and its advertised address.`;
   findings.error(

@@ -3,7 +3,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { LogLevel } from '../../../../common/base/logging/logger.ts';
+import { shellCommand } from '../../../../common/base/text/shell-command.ts';
 import type { BrokerId } from '../../../../common/base/units.ts';
+import { shownValue } from '../../../../server/config/hidden-values.ts';
 import { currentProgram } from '../../keep-package.ts';
 
 /** A child process sends this to its parent when its broker is ready. */
@@ -27,24 +29,19 @@ export interface BrokerProcess {
   readonly ended: Promise<string>;
 }
 
+interface ProcessOptions {
+  readonly config?: string;
+  readonly container?: boolean;
+  readonly logLevel: LogLevel;
+}
+
 /** `set` holds this broker's options in --set format. */
-export function startBrokerProcess(
-  brokerId: BrokerId,
-  set: readonly string[],
-  options: { readonly config?: string; readonly container?: boolean; readonly logLevel: LogLevel },
-): BrokerProcess {
+export function startBrokerProcess(brokerId: BrokerId, set: readonly string[], options: ProcessOptions): BrokerProcess {
   const { node, script } = currentProgram();
   if (script === undefined) throw new SluiceError('START_FAILED', 'cannot find the script of this program');
-  const args = [
-    ...(options.config === undefined ? [] : ['--config', options.config]),
-    ...(options.container === true ? ['--container'] : []),
-    '--log-level',
-    options.logLevel,
-    ...set.flatMap((assignment) => ['--set', assignment]),
-  ];
   // In its own process group, the child does not receive the terminal's Ctrl-C, so the parent can stop it cleanly. If
   // the parent dies, the IPC channel closes and the child stops itself.
-  const child = spawn(node, [...process.execArgv, script, 'start', ...args], {
+  const child = spawn(node, [...process.execArgv, script, ...startArguments(set, options)], {
     detached: true,
     windowsHide: true,
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
@@ -60,4 +57,24 @@ export function startBrokerProcess(
   // Avoid an unhandled rejection: callers that wait for several processes handle only the first failure.
   ready.catch(() => undefined);
   return { brokerId, process: child, ready, ended };
+}
+
+/** The shell command that starts the same broker. Secrets are hidden, because the command may end up in a log. */
+export function startCommand(set: readonly string[], options: ProcessOptions): string {
+  const shown = set.map((assignment) => {
+    const [name = '', ...value] = assignment.split('=');
+    return `${name}=${shownValue(name.trim(), value.join('='))}`;
+  });
+  return shellCommand(['sluice', ...startArguments(shown, options)]);
+}
+
+function startArguments(set: readonly string[], { config, container, logLevel }: ProcessOptions): string[] {
+  return [
+    'start',
+    ...(config === undefined ? [] : ['--config', config]),
+    ...(container === true ? ['--container'] : []),
+    '--log-level',
+    logLevel,
+    ...set.flatMap((assignment) => ['--set', assignment]),
+  ];
 }

@@ -8,7 +8,7 @@ import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
 import { shareMemory } from '../../../../server/system/process/memory-limits.ts';
 import { printMessage } from '../../output/output.ts';
 import { brokerDirectory, checkSameVolume, wouldLeaveVolume } from './broker-directory.ts';
-import { type BrokerProcess, STOP_MESSAGE, startBrokerProcess } from './broker-process.ts';
+import { type BrokerProcess, STOP_MESSAGE, startBrokerProcess, startCommand } from './broker-process.ts';
 import {
   clientAddresses,
   controllerAddress,
@@ -32,7 +32,9 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   shareMemory(count);
   const set = [...replicationDefaults(count, loadConfiguration(options)), ...options.set];
   const children: BrokerProcess[] = [];
+  let isRunning = false;
   const stopChildren = async (): Promise<void> => {
+    isRunning = false;
     await Promise.all(children.map(stopChild));
   };
   const config = loadConfiguration({ ...options, set });
@@ -56,7 +58,12 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
     ];
     const child = startBrokerProcess(brokerId, [...set, ...overrides], options);
     void child.ended.then((reason) => {
-      if (reason !== CLEAN_EXIT) printMessage(`broker ${brokerId} (process ${child.process.pid}) ended with ${reason}`);
+      if (isRunning || reason !== CLEAN_EXIT)
+        printMessage(`broker ${brokerId} (process ${child.process.pid}) ended with ${reason}`);
+      // There is no automatic restart, because users stop brokers of this cluster to watch failover or to remove them.
+      if (!isRunning) return;
+      printMessage(`To start broker ${brokerId} again, run this command in ${process.cwd()}:`);
+      printMessage(`  ${startCommand([...set, ...overrides], options)}`);
     });
     children.push(child);
   }
@@ -64,6 +71,7 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
     await first.stop();
     throw error;
   });
+  isRunning = true;
   const addresses = [first.addresses, ...others].join(',');
   const readyMs = processAgeMs();
   const dataDirectories = [dataDirectory, ...children.map(({ brokerId }) => brokerDirectory(dataDirectory, brokerId))];
