@@ -167,11 +167,22 @@ describe('a search', () => {
     ] as const) {
       assert.match((await search(...args)).stderr, note);
     }
-    assert.match(
-      (await sluice.run(['consume', 'orders', '-e', '--search', '4711'])).stderr,
-      /--from-beginning includes/,
-    );
-    assert.equal((await sluice.run(['consume', 'empty', '-e'])).stderr, '0 records\n');
+    assert.match((await sluice.run(['consume', 'orders', '-e', '--search', '4711'])).stderr, /add --from-beginning/);
+    assert.equal((await sluice.run(['consume', 'empty', '-e', '--from-beginning'])).stderr, '0 records\n');
+  });
+
+  it('names the missing option if the options select no records', async () => {
+    for (const [line, note] of [
+      ['consume orders -e', /add --from-beginning/],
+      ['consume orders -o 1:1', /excludes UNTIL/],
+      ['consume orders -n 0', /omit --max/],
+      ['consume orders -e -g newcomers', /no committed offsets.*--from-beginning/],
+      ['perf consume orders -o end', /--offset start, or --records/],
+    ] as const) {
+      const { code, stderr } = await sluice.run(line.split(' '));
+      assert.equal(code, 0, stderr);
+      assert.match(stderr, note);
+    }
   });
 });
 

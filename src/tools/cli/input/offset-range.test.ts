@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { OffsetRequest } from '../../../client/cluster/offset-request.ts';
 import type { Admin } from '../../../client/public/admin/admin.ts';
-import { type OffsetRange, parseOffsetRange, resolveOffsetRange } from './offset-range.ts';
+import { type OffsetRange, parseOffsetRange, resolveOffsetRange, whyEmptyRange } from './offset-range.ts';
 
 const NOW_MS = Date.UTC(2026, 4, 1, 12);
 const HOUR_MS = 3_600_000;
@@ -155,4 +155,13 @@ describe('resolveOffsetRange', () => {
       [10, 60],
     ]);
   });
+});
+
+it('explains only the ranges that are empty whatever the log contains', () => {
+  const why = (text: string, atEnd?: string) => whyEmptyRange(parseOffsetRange(text, NOW_MS), NOW_MS, atEnd);
+  for (const text of ['end:', '5:5', '9:2', '+3:+1', '-2:-5', ':0', '7:start', '@-1h:@-2h', 'end:@-1h'])
+    assert.match(why(text)!, /range is empty/, text);
+  for (const text of ['end', '-0', 'end:9', '@2999-01-01']) assert.ok(why(text, 'at the end') && !why(text), text);
+  for (const text of ['start', '-1', '5:6', '-5:-2', '9:+2', ':', '@-2h:@-1h'])
+    assert.equal(why(text, 'at the end'), undefined, text);
 });

@@ -74,6 +74,42 @@ function offsetSpecOf(text: string, nowMs: Timestamp): OffsetSpec | undefined {
   return text.startsWith('-') ? { at: 'before-end', count } : { at: 'offset', offset: count };
 }
 
+/**
+ * Explains why a range selects no records, whatever the log contains, or returns undefined. `atEnd` is the explanation
+ * for starting at the log end, and is only set if the command stops there.
+ */
+export function whyEmptyRange({ from, until }: OffsetRange, nowMs: Timestamp, atEnd?: string): string | undefined {
+  const first = positionOf(from);
+  const startsAtEnd = first.scale === 'end' && first.value === 0;
+  if (atEnd !== undefined && startsAtEnd) return atEnd;
+  if (until === undefined) {
+    const isFuture = atEnd !== undefined && from.at === 'time' && from.time > nowMs;
+    return isFuture ? '--offset is in the future; times are UTC unless they have a time zone' : undefined;
+  }
+  const last = positionOf(until);
+  const endsAtStart = last.value === 0 && (last.scale === 'start' || last.scale === 'offset');
+  const isEmpty =
+    endsAtStart || (first.scale === last.scale && last.value <= first.value) || (startsAtEnd && last.scale === 'time');
+  return isEmpty ? 'the range is empty: --offset FROM:UNTIL excludes UNTIL, which must come after FROM' : undefined;
+}
+
+/** Only positions on the same scale can be compared without reading the log. */
+function positionOf(spec: OffsetSpec): { readonly scale: 'start' | 'end' | 'offset' | 'time'; readonly value: number } {
+  switch (spec.at) {
+    case 'start':
+    case 'end':
+      return { scale: spec.at, value: 0 };
+    case 'after-start':
+      return { scale: 'start', value: spec.count };
+    case 'before-end':
+      return { scale: 'end', value: -spec.count };
+    case 'offset':
+      return { scale: 'offset', value: spec.offset };
+    case 'time':
+      return { scale: 'time', value: spec.time };
+  }
+}
+
 export interface ResolvedRange extends TopicPartition {
   readonly from: Offset;
   /** Infinity if the range has no end. */

@@ -31,6 +31,7 @@ import { RecordWriter } from '../../output/record-writer.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import type { DecodedOutput, Decoding, DecodingOptions } from './decoding.ts';
 import { explainEmptyResult } from './empty-result.ts';
+import { whyEmptyForGroup, whyEmptySelection } from './empty-selection.ts';
 import { noteEnd } from './end-note.ts';
 import { findMemberObstacle } from './member-obstacle.ts';
 
@@ -66,7 +67,10 @@ export async function consumeRecords(topics: readonly string[], options: Consume
   };
   if (options.group !== undefined) checkGroupOptions(settings);
   const patterns = options.regex ? topics.map(wholeNamePattern) : undefined;
-  if (printer.max === 0) return;
+  if (printer.max === 0) {
+    if (options.formatter === undefined) printMessage('note: --max 0 prints no records; omit --max to print all');
+    return;
+  }
   await using cluster = await openCluster(options, 'sluice-consume');
   decoding?.connect(cluster);
   using _ = reportTierWaits();
@@ -169,6 +173,7 @@ async function readPartitions(
   const partitions = await partitionsToRead(cluster, await selectPartitions(cluster, topics, numbers), options);
   const ranges = new Map<string, { readonly from: number; readonly until: number }>();
   const spec = range ?? { from: { at: 'end' }, until: undefined };
+  printer.emptyReason = whyEmptySelection(range, options.exit);
   const resolved = await resolveOffsetRange(new Admin(cluster), partitions, spec, {
     isolation,
     stopAtEnd: options.exit,
@@ -256,6 +261,8 @@ async function consumeAsMember(
     printMessage(
       `${obstacle.message}; waiting. With --exit and without --group, the available partitions are read immediately.`,
     );
+  else if (options.exit && offsetResetOf(range) === 'latest')
+    printer.emptyReason = await whyEmptyForGroup(cluster, options.group!, topics);
   const consumerOptions: ObservedConsumerOptions = {
     groupId: options.group,
     groupProtocol: options.groupProtocol,
@@ -317,6 +324,8 @@ function offsetResetOf(range: OffsetRange | undefined): OffsetReset {
 class RecordPrinter {
   readonly max: number;
   count = 0;
+  /** Why the options select no records, if that is known before reading. */
+  emptyReason: string | undefined;
   #searched = 0;
   #hasExplained = false;
   /** Cleared after the first warning. */
@@ -377,7 +386,8 @@ class RecordPrinter {
     this.#hasExplained = this.#searched > 0;
     const notes = explainEmptyResult(this.#options, this.#searched, this.#decoding?.sample);
     const { offset, fromBeginning, group } = this.#options;
-    if (notes.length > 0 && offset === undefined && !fromBeginning && group === undefined)
+    if (this.emptyReason !== undefined && this.#searched === 0) notes.push(this.emptyReason);
+    else if (notes.length > 0 && offset === undefined && !fromBeginning && group === undefined)
       notes.push('only new records are searched; --from-beginning includes earlier records');
     for (const note of notes) printMessage(`note: ${visibleText(note)}`);
   }

@@ -39,7 +39,7 @@ import { disk } from '../../../../server/system/files/disk.ts';
 import { realPath } from '../../../../server/system/files/real-path.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { wholeNumber } from '../../input/arguments.ts';
-import { printLine } from '../../output/output.ts';
+import { printLine, printMessage } from '../../output/output.ts';
 
 interface DumpOptions {
   readonly json: boolean;
@@ -62,6 +62,7 @@ const METADATA_SNAPSHOT_SUFFIX = '.checkpoint';
 
 export async function dumpFiles(files: readonly string[], options: DumpOptions): Promise<void> {
   const max = options.max === undefined ? Number.POSITIVE_INFINITY : wholeNumber('--max', options.max);
+  if (max === 0) printMessage('note: --max 0 prints no entries; omit --max to print all');
   for (const file of files) {
     let count = 0;
     for await (const entry of dumpFile(file, options)) {

@@ -9,9 +9,9 @@ import { systemClock, type Timer } from '../../../../common/base/clock.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { wholeNumber } from '../../input/arguments.ts';
-import { parseOffsetRange, resolveOffsetRange } from '../../input/offset-range.ts';
+import { parseOffsetRange, resolveOffsetRange, whyEmptyRange } from '../../input/offset-range.ts';
 import { duration } from '../../input/times.ts';
-import { printJson, printLine } from '../../output/output.ts';
+import { printJson, printLine, printMessage } from '../../output/output.ts';
 import { formatCount, startProgress } from '../../output/progress.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { CONSUMER_HEADING, type ConsumerTimes, consumerLine, MIB, ratesOf } from './kafka-report.ts';
@@ -79,6 +79,10 @@ async function readPartitions(
 ): Promise<BatchSource> {
   const partitions = (await cluster.topic(topic)).partitions.map(({ partition }) => ({ topic, partition }));
   const range = parseOffsetRange(options.offset, systemClock.wallMs());
+  const atEnd =
+    'reading starts and stops at the end of the log; use --offset start, or --records to wait for new records';
+  const note = whyEmptyRange(range, systemClock.wallMs(), maxRecords === undefined ? atEnd : undefined);
+  if (note !== undefined) printMessage(`note: ${note}`);
   const ranges = await resolveOffsetRange(new Admin(cluster), partitions, range, {
     isolation: 'read_uncommitted',
     stopAtEnd: maxRecords === undefined,
