@@ -12,10 +12,12 @@ import { request } from '../../browser/api.ts';
 import { commands } from '../../browser/session.ts';
 import { Button, Select, TextArea, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
+import { originsOf } from '../../model/dead-letter-origins.ts';
 import { keepLineEnds } from '../../model/record-text.ts';
 import { indentedJson } from '../../model/schema-text.ts';
 import { buildUrl } from '../../model/url.ts';
 import { useTopicSchemas } from '../topics/schemas.tsx';
+import { DestinationFields, useDestination } from './destination.tsx';
 import { SchemaFields } from './schema-fields.tsx';
 
 /** A key or value being edited. For a new record, an empty key is sent as null. */
@@ -51,6 +53,14 @@ function decodedDraftOf(data: RecordData | null | undefined): Draft {
 
 function isSameData(a: Draft, b: Draft): boolean {
   return a.form === b.form && (a.form === 'null' || a.text === b.text);
+}
+
+/** An unedited key or value is sent as it is stored, because encoding its JSON again can produce different bytes. */
+function sentDraftOf(draft: Draft, original: RecordData | null | undefined): Draft {
+  if (draft.form !== 'schema') return draft;
+  const initial = decodedDraftOf(original);
+  const isUnedited = isSameData(draft, initial) && JSON.stringify(draft.schema) === JSON.stringify(initial.schema);
+  return isUnedited ? draftOf(original) : draft;
 }
 
 function schemaOf({ form, schema = {} }: Draft): SchemaChoice | undefined {
@@ -102,36 +112,45 @@ interface SendDialogProps {
   readonly onClose: () => void;
 }
 
-export function SendDialog({ topic, partitions, record, onClose }: SendDialogProps) {
+export function SendDialog({ record, onClose, ...current }: SendDialogProps) {
+  const [topic, setTopic] = useState(current.topic);
+  const destination = useDestination(topic, current);
+  const { partitions = 0 } = destination;
   const [chosenPartition, setPartition] = useState<string>();
   const [key, setKey] = useState(() => decodedDraftOf(record?.key));
   const [value, setValue] = useState(() => decodedDraftOf(record?.value));
   const [headers, setHeaders] = useState<readonly HeaderDraft[]>(() =>
-    (record?.headers ?? [])
-      .filter((header) => !isOutdated(header.key, key, value))
-      .map((header) => ({ key: header.key, ...draftOf(header.value) })),
+    (record?.headers ?? []).map((header) => ({ key: header.key, ...draftOf(header.value) })),
   );
   // Keep the original partition, because the original producer may have used a different partitioner.
   const hasSameKey = record !== undefined && isSameData(key, decodedDraftOf(record.key));
-  const partition = chosenPartition ?? (hasSameKey ? String(record.partition) : '');
-  const schemas = useTopicSchemas(topic).data;
+  const origin = topic === current.topic ? record : record && originsOf(record).find((each) => each.topic === topic);
+  const kept =
+    hasSameKey && origin?.partition !== undefined && origin.partition < partitions ? origin.partition : undefined;
+  const partition = chosenPartition ?? String(kept ?? '');
+  const [sentKey, sentValue] = [sentDraftOf(key, record?.key), sentDraftOf(value, record?.value)];
+  // The current topic's schemas decoded the record, and the destination's schemas encode what the user edits.
+  const decoding = useSchemaSource(current.topic);
+  const encoding = useSchemaSource(partitions > 0 ? topic : current.topic);
   const hasKey = record !== undefined || key.text !== '';
   const draft: NewRecord = {
     partition: partition === '' ? undefined : Number(partition),
     // An empty field means a null key, because users rarely want a zero-length key.
-    key: hasKey ? inputOf(key) : null,
-    value: inputOf(value),
-    keySchema: hasKey ? schemaOf(key) : undefined,
-    valueSchema: schemaOf(value),
-    headers: headers.map((header) => ({ key: header.key, value: inputOf(header) })),
+    key: hasKey ? inputOf(sentKey) : null,
+    value: inputOf(sentValue),
+    keySchema: hasKey ? schemaOf(sentKey) : undefined,
+    valueSchema: schemaOf(sentValue),
+    headers: headers
+      .filter((header) => !isOutdated(header.key, sentKey, sentValue))
+      .map((header) => ({ key: header.key, value: inputOf(header) })),
   };
-  const isValid = [key, value, ...headers].every((each) => faultOf(each) === undefined);
+  const isValid = partitions > 0 && [key, value, ...headers].every((each) => faultOf(each) === undefined);
   return (
     <ChangeDialog
       title={record === undefined ? `Send a record to ${topic}` : `Send record ${record.offset} again`}
       action="Send"
       isWide
-      command={isValid ? commands.value.sendRecords(topic, [draft], schemas) : undefined}
+      command={isValid ? commands.value.sendRecords(topic, [draft], encoding.schemas) : undefined}
       change="only adds"
       onApply={() =>
         request<ProducedRecord[]>(buildUrl(['api', 'topics', topic, 'records']), {
@@ -139,13 +158,24 @@ export function SendDialog({ topic, partitions, record, onClose }: SendDialogPro
           body: { records: [draft] },
         })
       }
-      done={([sent]) => `Sent the record to partition ${sent?.partition} at offset ${sent?.offset}.`}
+      done={([sent]) =>
+        `Sent the record to partition ${sent?.partition} ${topic === current.topic ? '' : `of ${topic} `}at offset ${sent?.offset}.`
+      }
       onClose={onClose}
     >
+      {record !== undefined && (
+        <DestinationFields
+          record={record}
+          destination={destination}
+          onChange={(chosen) => {
+            setTopic(chosen);
+            setPartition(undefined);
+          }}
+        />
+      )}
       <DataFields
-        topic={topic}
+        {...(sentKey === key ? encoding : decoding)}
         part="key"
-        schemas={schemas}
         isNew={record === undefined}
         rows={1}
         draft={key}
@@ -153,9 +183,8 @@ export function SendDialog({ topic, partitions, record, onClose }: SendDialogPro
         hint={hasKey ? undefined : 'Optional'}
       />
       <DataFields
-        topic={topic}
+        {...(sentValue === value ? encoding : decoding)}
         part="value"
-        schemas={schemas}
         isNew={record === undefined}
         rows={8}
         draft={value}
@@ -167,8 +196,8 @@ export function SendDialog({ topic, partitions, record, onClose }: SendDialogPro
         label="Partition"
         value={partition}
         hint={
-          hasSameKey
-            ? `The original is in partition ${record.partition}. Ordering is only guaranteed within a partition.`
+          kept !== undefined
+            ? `The original is in partition ${kept}. Ordering is only guaranteed within a partition.`
             : undefined
         }
         options={[
@@ -179,6 +208,10 @@ export function SendDialog({ topic, partitions, record, onClose }: SendDialogPro
       />
     </ChangeDialog>
   );
+}
+
+function useSchemaSource(topic: string): Pick<DataFieldsProps, 'topic' | 'schemas'> {
+  return { topic, schemas: useTopicSchemas(topic).data };
 }
 
 interface DataFieldsProps {
