@@ -781,6 +781,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
         remedy: 'string?',
         broker: 'number?',
         'commands?': ['string'],
+        'records?': [PARTITION_OFFSET],
         'incident?': 'string',
         'isEffect?': 'boolean',
       },

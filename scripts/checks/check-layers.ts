@@ -57,7 +57,7 @@ const FORBIDDEN_MODULES: Readonly<Record<string, RegExp>> = {
 /** The pages of the console run in a browser. Of the rest of the project they import only these files. */
 const WEB_FOLDER = 'src/tools/console/web/';
 const SHARED_WITH_WEB =
-  /^src\/(tools\/console\/api\/(api-types|equivalent-commands|picture\/picture-types)|server\/inspect\/(checks\/(command-text|incidents)|plans\/plan|record-text\/json-escapes|search\/(field-names|search-line)|views\/reassignment-throughput)|common\/security\/user-permissions|common\/schemas\/exact-json|common\/base\/endpoint|common\/base\/text\/(config-value|parse-units|quantities|suggest))\.ts$/;
+  /^src\/(tools\/console\/api\/(api-types|equivalent-commands|picture\/picture-types)|server\/inspect\/(checks\/(command-text|incidents|stuck-advice)|plans\/plan|record-text\/json-escapes|search\/(field-names|search-line)|views\/reassignment-throughput)|common\/security\/user-permissions|common\/schemas\/exact-json|common\/base\/endpoint|common\/base\/text\/(config-value|parse-units|quantities|suggest))\.ts$/;
 const WEB_PACKAGES = /^(preact(\/hooks)?|@preact\/signals|uplot)$/;
 
 /** Access to time, randomness and files. Other modules get it from these two, so that tests can replace it. */

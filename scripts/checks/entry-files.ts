@@ -72,7 +72,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     login/address-guard login/described-acls login/logins login/sessions login/user-connection metrics/exposition
     metrics/route`,
   'server/inspect': `job-search jobs partition-health redrive-groups checks/access-checks checks/check-cluster
-    checks/command-text checks/retention-checks
+    checks/command-text checks/retention-checks checks/stuck-advice
     checks/clock-checks checks/findings checks/group-checks checks/incidents checks/queue-checks checks/tier-checks
     cluster/* field-filter/field-filter lag/lag-times lag/stuck-groups lag/unread-records record-text/input-record
     record-text/json-escapes record-text/json-line record-text/json-record views/group views/queue views/quotas

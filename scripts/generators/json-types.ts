@@ -23,6 +23,7 @@ export const NAMED_TYPES: Readonly<Record<string, Fields>> = {
   Deletion: objectAt('topics delete'),
   Header: objectAt('consume', 'headers'),
   Latency: objectAt('perf latency', 'latencyMs'),
+  RecordLocation: objectAt('doctor', 'findings', 'records?'),
   ChangedJobs: objectAt('queues retry'),
   ChangedMirror: objectAt('mirrors pause'),
   MirrorLeftover: objectAt('mirrors verify', 'leftBehind?'),

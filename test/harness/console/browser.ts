@@ -5,6 +5,7 @@ import { accessSync, constants, mkdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
 import { Client } from '../../../src/client/public/client.ts';
+import type { Clock } from '../../../src/common/base/clock.ts';
 import type { MeasuredClient } from '../../../src/server/broker/client-metrics/client-metrics.ts';
 import { type EmbeddedBroker, type EmbeddedBrokerConfig, startBroker } from '../../../src/testing/index.ts';
 import { clientRoutes } from '../../../src/tools/console/api/views/clients.ts';
@@ -124,9 +125,9 @@ export async function serveConsole(
 }
 
 /** The console of brokers that a test has started for itself. */
-export async function serveConsoleOf(brokers: string): Promise<AnyConsole> {
+export async function serveConsoleOf(brokers: string, clock?: Clock): Promise<AnyConsole> {
   const client = new Client({ brokers });
-  const served = await openConsole({ bootstrapServers: brokers }, PAGES, { version: VERSION });
+  const served = await openConsole({ bootstrapServers: brokers }, PAGES, { version: VERSION, clock });
   return {
     url: served.url,
     client,

@@ -70,7 +70,8 @@ it('doctor shows the record at which a group is stuck, and the suggested command
   assert.deepEqual([row!['stuckCause'], row!['stuckOffset'], row!['stuckValue']], ['record', 1, '{broken\u001b']);
   assert.ok((await sluice.run(describe)).stderr.includes(finding!.commands![0]!));
 
-  const skip = argumentsOf(finding!.commands![0]!);
+  const [print, skip] = finding!.commands!.map(argumentsOf);
+  assert.equal(JSON.parse(await sluice.output(print)).offset, 1, 'the harmless command comes first');
   assert.match((await sluice.run(skip.toSpliced(2, 0, '--wait', '0s'))).stderr, /error: .* has 1 active member/);
   let stop = (): void => undefined;
   const stopped = new Promise<void>((resolve) => (stop = resolve)).then(() => member.close());
@@ -126,7 +127,7 @@ it('skips no committed record for a consumer that may be stuck at an aborted one
   const newOffset = async (args: readonly string[]) =>
     (await sluice.json<{ newOffset: number }[]>('groups skip', args))[0]!.newOffset;
   assert.equal(await newOffset(['groups', 'skip', 'refunding', '--topic', 'refunds:0', '--brokers', brokers]), 3);
-  const [aborted, committed] = commands!.map(argumentsOf) as [string[], string[]];
+  const [aborted, committed] = commands!.slice(1).map(argumentsOf) as [string[], string[]];
   assert.equal(await newOffset(committed.filter((word) => word !== '--execute')), 4);
   assert.equal(await newOffset(aborted), 3);
 });
@@ -216,13 +217,49 @@ it('reports a member as slow if it commits on any partition, and suggests no ski
     const group = { id: 'labels', type: 'classic', members, offsets };
     reportStandstills(await findStandstills(cluster, [group], { endOf: () => 1, stuckAfterMs: HOUR_MS }), findings);
     return findings.all.map(({ check, commands = [] }) =>
-      [check, ...commands.map((each) => /parcels:\d/.exec(each))].join(),
+      [check, ...commands.flatMap((each) => /parcels:\d/.exec(each) ?? [])].join(),
     );
   };
   const now = systemClock.wallMs();
   assert.deepEqual(await report([now, 1000, 1000], [[0, 1, 2]]), ['slow-group']);
   assert.deepEqual(await report([1000, 1000, 1000], [[0, 1, 2]]), ['stuck-group']);
   assert.deepEqual(await report([now, 1000, 1000], [[0, 1], [2]]), ['stuck-group,parcels:2', 'slow-group']);
+});
+
+it('names the blocked offset of a member that keeps up elsewhere, and tells no committing member to skip', async () => {
+  await client.admin().createTopic({ name: 'crates', partitions: 3 });
+  const partitions = [0, 1, 2].map((partition) => ({ topic: 'crates', partition }));
+  const now = systemClock.wallMs();
+  const times = [1000, 1000, now];
+  await client
+    .producer()
+    .sendAll(partitions.flatMap((each) => times.map((timestamp) => ({ ...each, value: 'box', timestamp }))));
+  const members = [{ id: 'm', instanceId: null, clientId: 'c', host: 'h', assignment: partitions }];
+  for (const [situation, others, end, check] of [
+    ['no lag elsewhere', [3, 3], 3, 'stuck-group'],
+    ['live traffic between two commits', [2, 3], 3, 'stuck-group'],
+    ['behind in another partition', [2, 1], 3, 'slow-group'],
+    ['just finished the backlog of the other partitions', [2, 2], 2, 'slow-group'],
+  ] as const) {
+    await using cluster = new Cluster({ bootstrapServers: brokers });
+    const offsets = [1, ...others].map((offset, at) => ({
+      ...partitions[at]!,
+      offset,
+      unchangedSince: at === 0 ? 1000 : now,
+    }));
+    const group = { id: 'packing', type: 'classic', members, offsets };
+    const findings = new Findings();
+    reportStandstills(await findStandstills(cluster, [group], { endOf: () => end, stuckAfterMs: HOUR_MS }), findings);
+    assert.deepEqual(
+      findings.all.map((each) => [each.check, each.records]),
+      [[check, [{ ...partitions[0], offset: 1 }]]],
+      situation,
+    );
+    const text = JSON.stringify(findings.all);
+    assert.match(text, /offset 1 of crates-0/);
+    assert.doesNotMatch(text, /skip/i);
+    assert.equal(/add consumers/i.test(text), check === 'slow-group', situation);
+  }
 });
 
 it('does not count idle time before consumers start, but keeps counting while they crash and restart', async () => {

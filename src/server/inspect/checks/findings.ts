@@ -14,15 +14,24 @@ export interface Finding {
   readonly broker: number | null;
   /** Shell commands that the remedy refers to. They are valid for the cluster state that the checks found. */
   readonly commands?: readonly string[];
+  /** The records that the message names. The console links to them. */
+  readonly records?: readonly RecordLocation[];
   /** Findings with the same incident describe one problem. */
   readonly incident?: string;
   /** True if this finding is a consequence of the root causes in its incident. */
   readonly isEffect?: boolean;
 }
 
+export interface RecordLocation {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
 export interface Advice {
   readonly remedy: string;
   readonly commands: readonly Command[];
+  readonly records?: readonly RecordLocation[];
 }
 
 /** The checks that detect outages, in causal order: each can cause the findings of those after it. */
@@ -85,10 +94,11 @@ export class Findings {
     return this.all.filter((finding) => finding.severity === severity).length;
   }
 
-  #adviceOf(advice: string | Advice | null): Pick<Finding, 'remedy' | 'commands'> {
+  #adviceOf(advice: string | Advice | null): Pick<Finding, 'remedy' | 'commands' | 'records'> {
     if (advice === null || typeof advice === 'string') return { remedy: advice };
     const commands = advice.commands.map((command) => commandText(command, this.#connection));
-    return { remedy: advice.remedy, ...(commands.length > 0 && { commands }) };
+    const { remedy, records = [] } = advice;
+    return { remedy, ...(commands.length > 0 && { commands }), ...(records.length > 0 && { records }) };
   }
 }
 

@@ -16,8 +16,9 @@ import {
   type WaitingPartition,
 } from '../lag/stuck-groups.ts';
 import { readableJson } from '../record-text/json-escapes.ts';
-import type { Advice, Findings } from './findings.ts';
+import type { Advice, Findings, RecordLocation } from './findings.ts';
 import { reportDeletedOffsets } from './retention-checks.ts';
+import { BLOCKED_PARTITION_ADVICE, CHECK_LOG } from './stuck-advice.ts';
 
 const RARE_COMMITS = 'If the log shows no failure, the consumer may just commit infrequently, so do not skip anything.';
 const FAILING_COMMITS = 'offset commits may fail because __consumer_offsets lacks a leader or in-sync replicas';
@@ -64,9 +65,9 @@ export function reportStandstills({ stuck, waiting, mayCommitsFail }: Standstill
   for (const ofMember of groupBy(unsure, memberKey).values()) report(explainSuspects(ofMember));
   for (const [group, partitions] of groupBy(waiting, (each) => each.group)) {
     const message = `group ${group} is slow: its members are committing other partitions, but no offset was committed for ${formatPartitions(partitions)} in up to ${formatSeconds(longestOf(partitions))}`;
-    const remedy =
-      'Add consumers, or make them faster. If a partition is never consumed, check whether the consumer has paused it.';
-    findings.note('slow-group', visibleText(message), remedy);
+    const named = partitions.slice(0, MAX_NAMED_RECORDS);
+    const remedy = `If the group stays at ${named.map(formatPosition).join(' or ')}, check the consumer's log, and whether it has paused the partition. Otherwise, add consumers or make them faster.`;
+    findings.note('slow-group', visibleText(message), { remedy, commands: [], records: recordsOf(named) });
   }
 }
 
@@ -75,9 +76,10 @@ export function reportStandstills({ stuck, waiting, mayCommitsFail }: Standstill
  */
 function explainSuspects(suspects: readonly StuckPartition[]): Explanation {
   const { group, member } = suspects[0]!;
-  const places = suspects.slice(0, MAX_NAMED_RECORDS).map(({ topic, partition, at }) => {
+  const places = suspects.slice(0, MAX_NAMED_RECORDS).map((suspect) => {
+    const { at } = suspect;
     const record = at.cause === 'record' ? ` (${formatRecord(at.record)})` : '';
-    return `offset ${at.offset} of ${partitionName(topic, partition)}${record}`;
+    return `${formatPosition(suspect)}${record}`;
   });
   const more = suspects.length > places.length ? ` and ${suspects.length - places.length} more` : '';
   return {
@@ -85,8 +87,19 @@ function explainSuspects(suspects: readonly StuckPartition[]): Explanation {
     advice: {
       remedy: `Check the consumer's log: a single record can block all its partitions. ${RARE_COMMITS} If the log identifies a record, skip only that record with "sluice groups skip".`,
       commands: [],
+      records: recordsOf(suspects.slice(0, MAX_NAMED_RECORDS)),
     },
   };
+}
+
+function formatPosition({ topic, partition, at }: WaitingPartition): string {
+  return `offset ${at.offset} of ${partitionName(topic, partition)}`;
+}
+
+function recordsOf(partitions: readonly WaitingPartition[]): RecordLocation[] {
+  return partitions.flatMap(({ topic, partition, at }) =>
+    at.cause === 'record' ? { topic, partition, offset: at.offset } : [],
+  );
 }
 
 function longestOf(partitions: readonly WaitingPartition[]): number {
@@ -107,14 +120,16 @@ export function explainStuck(stuck: StuckPartition): Explanation {
   const { aborted } = stuck;
   if (aborted === undefined) return { message, advice };
   const before = `Consumers with read_uncommitted first receive aborted records, starting at offset ${aborted.offset}`;
-  const remedy = 'If the consumer uses read_uncommitted, skip only the aborted records with the first command.';
-  return {
-    message: `${message}. ${before}: ${formatRecord(aborted.record)}`,
-    advice: {
-      remedy: `${remedy} Otherwise, use the second command. ${advice.remedy}`,
-      commands: [skipCommand(stuck, aborted.offset), ...advice.commands],
-    },
-  };
+  const withAborted = `${message}. ${before}: ${formatRecord(aborted.record)}`;
+  if (stuck.keepsUpElsewhere) return { message: withAborted, advice };
+  const remedy = `${advice.remedy} If the consumer uses read_uncommitted, use the command with --offset ${aborted.offset} instead, which skips only the aborted records.`;
+  const commands = advice.commands.toSpliced(-1, 0, skipCommand(stuck, aborted.offset));
+  return { message: withAborted, advice: { ...advice, remedy, commands } };
+}
+
+function printCommand({ topic, partition, at }: StuckPartition): Advice['commands'][number] {
+  const options = ['--partition', `${partition}`, '--offset', `${at.offset}:${at.offset + 1}`, '--json'];
+  return { verb: 'consume', options, names: [topic] };
 }
 
 function skipCommand({ group, topic, partition }: StuckPartition, offset: Offset): Advice['commands'][number] {
@@ -127,13 +142,19 @@ function skipCommand({ group, topic, partition }: StuckPartition, offset: Offset
 
 function explainNext(stuck: StuckPartition): Explanation {
   const { group, topic, partition, seconds, at } = stuck;
-  const where = `group ${group} has been stuck for ${formatSeconds(seconds)} at offset ${at.offset} of ${partitionName(topic, partition)}`;
+  const elsewhere = stuck.keepsUpElsewhere ? ', although its consumer keeps up with other partitions' : '';
+  const where = `group ${group} has been stuck for ${formatSeconds(seconds)} at ${formatPosition(stuck)}${elsewhere}`;
   const skip = skipCommand(stuck, at.offset);
-  const howToSkip = 'run this command and stop all consumers of the group until the command finishes.';
+  const howToSkip = 'run the last command and stop all consumers of the group until the command finishes.';
   switch (at.cause) {
     case 'record': {
-      const remedy = `Check the consumer's log: it may be failing on this record or one shortly after it. ${RARE_COMMITS} To skip this record, ${howToSkip}`;
-      return { message: `${where}: ${formatRecord(at.record)}`, advice: { remedy, commands: [skip] } };
+      const advice = stuck.keepsUpElsewhere
+        ? { remedy: `${BLOCKED_PARTITION_ADVICE} This command prints the record.`, commands: [printCommand(stuck)] }
+        : {
+            remedy: `${CHECK_LOG} The first command prints the record. ${RARE_COMMITS} To skip this record as a last resort, ${howToSkip}`,
+            commands: [printCommand(stuck), skip],
+          };
+      return { message: `${where}: ${formatRecord(at.record)}`, advice: { ...advice, records: recordsOf([stuck]) } };
     }
     case 'damage': {
       const remedy = `To skip the batch, including all records up to offset ${at.next - 1}, ${howToSkip}`;
@@ -141,7 +162,7 @@ function explainNext(stuck: StuckPartition): Explanation {
     }
     case 'unreadable': {
       const remedy =
-        "Check the consumer's log. To see the record and how to skip it, run this check as a user with permission to read the topic.";
+        "Check the consumer's log. To see the record, run this check as a user with permission to read the topic.";
       return { message: where, advice: { remedy, commands: [] } };
     }
     case 'transaction': {

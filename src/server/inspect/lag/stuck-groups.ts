@@ -1,7 +1,8 @@
 /**
  * Finds partitions where a group has an assigned member and unread records, but has not advanced its offset for a long
  * time. Record age alone is not evidence, because a group working through a backlog also reads old records. Nor is a
- * single idle partition, because a member may process its partitions one at a time.
+ * single idle partition, because a member may process its partitions one at a time, unless the member keeps up with all
+ * its other partitions.
  */
 
 import type { Cluster } from '../../../client/cluster/cluster.ts';
@@ -18,6 +19,7 @@ import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { GroupOverview, TimedOffset } from '../cluster/all-groups.ts';
 import { mayCommitsFail } from '../cluster/failing-commits.ts';
 import { type AbortedRecords, type NextRecord, nextRecords } from '../cluster/next-record.ts';
+import { keepsUp, MAX_SAMPLED_PARTITIONS } from './keeps-up.ts';
 import { lagSeconds } from './lag.ts';
 
 export interface StuckPartition extends TopicPartition {
@@ -28,6 +30,11 @@ export interface StuckPartition extends TopicPartition {
    * False if the member is stalled in several partitions, in which case only its log can show which record blocks it.
    */
   readonly isOnlySuspect: boolean;
+  /**
+   * The member keeps up with its other partitions. Besides a failing record, a paused partition or a batch that takes
+   * minutes has this effect, so reports must not suggest a skip.
+   */
+  readonly keepsUpElsewhere: boolean;
   readonly seconds: number;
   /** The cause is `unreadable` if the user lacks permission to read the topic. */
   readonly at: NextRecord | { readonly cause: 'unreadable'; readonly offset: Offset };
@@ -35,8 +42,8 @@ export interface StuckPartition extends TopicPartition {
   readonly aborted: AbortedRecords | undefined;
 }
 
-/** A partition that has been idle as long as a stuck one, but whose member is making progress in other partitions. */
-export type WaitingPartition = Pick<StuckPartition, 'group' | 'member' | 'topic' | 'partition' | 'seconds'>;
+/** A partition that has been idle as long as a stuck one, but whose member may be busy with other partitions. */
+export type WaitingPartition = Pick<StuckPartition, 'group' | 'member' | 'topic' | 'partition' | 'seconds' | 'at'>;
 
 export interface Standstills {
   readonly stuck: readonly StuckPartition[];
@@ -66,6 +73,7 @@ interface Observation {
   readonly offset: Offset;
   readonly firstSeen: Timestamp;
   read?: { readonly atMs: number; readonly found: Promise<Obstacle | undefined> };
+  elsewhere?: { readonly atMs: number; readonly keepsUp: Promise<boolean> };
 }
 
 const observed = new WeakMap<Cluster, Map<string, Observation>>();
@@ -93,13 +101,10 @@ export async function findStandstills(
   const [stuck, waiting]: [Omit<StuckPartition, 'isOnlySuspect'>[], WaitingPartition[]] = [[], []];
   const suspects = new Map<string, number>();
   const suspect = (each: Lagging) => suspects.set(memberKey(each), (suspects.get(memberKey(each)) ?? 0) + 1);
-  let reads = 0;
-  const unreadableTopics = new Set<string>();
+  const reads = new LimitedReads(cluster);
   for (const candidate of candidates) {
     const { group, member, topic, partition, seen, since } = candidate;
-    if (clock.monotonicMs() - (seen.read?.atMs ?? -Infinity) > MAX_READ_AGE_MS && reads++ < MAX_READS) {
-      seen.read = { atMs: clock.monotonicMs(), found: examine(cluster, candidate, unreadableTopics) };
-    }
+    reads.refreshObstacle(candidate);
     if (seen.read === undefined) suspect(candidate);
     const found = await seen.read?.found;
     if (found === undefined) continue;
@@ -112,14 +117,59 @@ export async function findStandstills(
     if (stuckMs < stuckAfterMs) continue;
     const place = { group, member, topic, partition, seconds: Math.floor(stuckMs / 1000) };
     if (at.cause !== 'transaction') suspect(candidate);
-    if (isBarrier(at) || isLongAgo(candidate.memberSince)) stuck.push({ ...place, ...found });
-    else waiting.push(place);
+    const isStalled = isBarrier(at) || isLongAgo(candidate.memberSince);
+    // A slow member that visits its partitions in turn is at least half as far behind in one of the others.
+    const recent = nowMs - Math.min(stuckAfterMs, stuckMs / 2);
+    const keepsUpElsewhere = !isStalled && (await reads.keepsUpElsewhere(candidate, recent, isLongAgo));
+    if (isStalled || keepsUpElsewhere) stuck.push({ ...place, ...found, keepsUpElsewhere });
+    else waiting.push({ ...place, at });
   }
-  const isOnlySuspect = (each: (typeof stuck)[number]) => isBarrier(each.at) || suspects.get(memberKey(each)) === 1;
+  const isOnlySuspect = (each: (typeof stuck)[number]) =>
+    isBarrier(each.at) || each.keepsUpElsewhere || suspects.get(memberKey(each)) === 1;
   // A corrupt batch already explains why its member is not reading its other partitions.
   const atDamage = new Set(stuck.filter(({ at }) => at.cause === 'damage').map(memberKey));
   const causes = stuck.filter((each) => isBarrier(each.at) || !atDamage.has(memberKey(each)));
   return { stuck: causes.map((each) => ({ ...each, isOnlySuspect: isOnlySuspect(each) })), waiting };
+}
+
+/** The reads of one call. Results are cached in the observations, because the console calls every few seconds. */
+class LimitedReads {
+  readonly #cluster: Cluster;
+  readonly #nowMs: number;
+  readonly #unreadableTopics = new Set<string>();
+  readonly #members = new Map<string, Observation['elsewhere']>();
+  #obstacles = 0;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+    this.#nowMs = cluster.dependencies.clock.monotonicMs();
+  }
+
+  refreshObstacle(lagging: Lagging): void {
+    if (this.#isFresh(lagging.seen.read) || this.#obstacles++ >= MAX_READS) return;
+    lagging.seen.read = { atMs: this.#nowMs, found: examine(this.#cluster, lagging, this.#unreadableTopics) };
+  }
+
+  async keepsUpElsewhere(
+    lagging: Lagging,
+    recent: Timestamp,
+    isLongAgo: (time: Timestamp) => boolean,
+  ): Promise<boolean> {
+    const { seen, assigned } = lagging;
+    if (!this.#isFresh(seen.elsewhere)) {
+      const key = memberKey(lagging);
+      if (!this.#members.has(key) && this.#members.size * MAX_SAMPLED_PARTITIONS < MAX_READS) {
+        const advancing = assigned.filter(({ since }) => !isLongAgo(since));
+        this.#members.set(key, { atMs: this.#nowMs, keepsUp: keepsUp(this.#cluster, advancing, recent) });
+      }
+      seen.elsewhere = this.#members.get(key) ?? seen.elsewhere;
+    }
+    return seen.elsewhere?.keepsUp ?? false;
+  }
+
+  #isFresh(read: { readonly atMs: number } | undefined): boolean {
+    return read !== undefined && this.#nowMs - read.atMs <= MAX_READ_AGE_MS;
+  }
 }
 
 /** True if the cause blocks even a fast and correct consumer. */
@@ -151,7 +201,7 @@ function partitionsWithLag(
       return { ...each, group, member, seen, lag: lagOf(each), since: each.unchangedSince ?? seen.firstSeen };
     });
     const memberSince = own.reduce((latest, { since }) => Math.max(latest, since), 0);
-    return own.filter(({ lag }) => lag > 0).map((each) => ({ ...each, memberSince }));
+    return own.filter(({ lag }) => lag > 0).map((each) => ({ ...each, memberSince, assigned: own }));
   });
 }
 

@@ -149,6 +149,8 @@ export interface Problem {
   readonly broker: number | null;
   /** The commands that the remedy refers to. */
   readonly commands?: readonly string[];
+  /** The records that the finding names. */
+  readonly records?: readonly (TopicPartition & { readonly offset: number })[];
   /** Findings with the same value belong to the same incident. */
   readonly incident?: string;
   /** Whether this finding is a consequence of the incident rather than one of its causes. */
@@ -642,6 +644,8 @@ export interface StuckGroupPartition extends TopicPartition {
   readonly member: string;
   /** False if the member has pending records in several partitions, at most one of which is blocking it. */
   readonly isOnlySuspect: boolean;
+  /** The member keeps up with its other partitions. It may have paused this one, so no skip is offered. */
+  readonly keepsUpElsewhere?: true;
   /** The key and the start of the value. */
   readonly record?: string;
   readonly transactionalId: string | null;

@@ -166,6 +166,7 @@ function stuckOf(stuck: StuckPartition): StuckGroupPartition {
     cause: at.cause,
     member,
     isOnlySuspect,
+    ...(stuck.keepsUpElsewhere && { keepsUpElsewhere: true }),
     ...(at.cause === 'record' && { record: formatRecord(at.record) }),
     transactionalId,
     ...(aborted && { abortedOffset: String(aborted.offset) }),

@@ -100,7 +100,7 @@ function slowReason({ memberList, waitingList = [] }: Group, behind: readonly Gr
     : 'make the consumers faster. Adding consumers will not help, because each partition is assigned to only one.';
   return warning(
     `The consumers are up to ${formatDuration(oldestOf(behind))} behind on ${listOf(behind)}.${turns}`,
-    `If the lag does not decrease, ${remedy}`,
+    `If a committed offset does not advance, check the consumer log. If the offsets advance but the lag does not decrease, ${remedy}`,
   );
 }
 

@@ -6,8 +6,9 @@ import type { Resource } from '../browser/resource.ts';
 import { CopyBox } from '../components/dialog.tsx';
 import { Loaded, Message } from '../components/messages.tsx';
 import { Section } from '../components/page.tsx';
-import type { Tone } from '../components/text.tsx';
+import { Link, type Tone } from '../components/text.tsx';
 import { plural } from '../model/format.ts';
+import { recordUrl } from '../model/url.ts';
 import { visibleText } from '../model/visible-text.ts';
 
 const TONES: Readonly<Record<Problem['severity'], Tone>> = { error: 'bad', warning: 'warning', note: 'quiet' };
@@ -105,10 +106,17 @@ function Effects({ effects }: { effects: readonly Problem[] }) {
   );
 }
 
-function Advice({ problem: { remedy, commands = [] } }: { problem: Problem }) {
+function Advice({ problem: { remedy, commands = [], records = [] } }: { problem: Problem }) {
   return (
     <>
       {remedy !== null && <p class="quiet">{visibleText(remedy)}</p>}
+      {records.map((record) => (
+        <p key={`${record.partition} ${record.topic}`}>
+          <Link href={recordUrl(record.topic, record.partition, String(record.offset))}>
+            Show offset {record.offset} of {record.topic}-{record.partition}
+          </Link>
+        </p>
+      ))}
       {commands.map((command) => (
         <CopyBox key={command} label="Command" text={command} />
       ))}

@@ -1,5 +1,6 @@
 /** Where a group is stuck, and the dialog that skips the record. */
 import { useState } from 'preact/hooks';
+import { BLOCKED_PARTITION_ADVICE, CHECK_LOG } from '../../../../../server/inspect/checks/stuck-advice.ts';
 import type { GroupDetails, StuckGroupPartition } from '../../../api/api-types.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
@@ -7,7 +8,7 @@ import { ChangeDialog } from '../../components/dialog.tsx';
 import { Message } from '../../components/messages.tsx';
 import { Link, Name } from '../../components/text.tsx';
 import { formatDuration } from '../../model/format.ts';
-import { buildUrl } from '../../model/url.ts';
+import { buildUrl, recordUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 
 const RARE_COMMITS = 'If the log shows no errors, the consumer may just commit infrequently, so do not skip records.';
@@ -16,7 +17,8 @@ export function StuckPartitions({ group }: { group: GroupDetails }) {
   // An empty group no longer counts as stuck, so the dialog must remember its partition while the user stops the
   // consumers.
   const [skipped, setSkipped] = useState<StuckGroupPartition>();
-  const canSkip = ({ cause }: StuckGroupPartition) => allowsChanges() && (cause === 'record' || cause === 'damage');
+  const canSkip = ({ cause, keepsUpElsewhere }: StuckGroupPartition) =>
+    allowsChanges() && !keepsUpElsewhere && (cause === 'record' || cause === 'damage');
   const { stuckList = [] } = group;
   const suspects = stuckList.filter(({ isOnlySuspect }) => !isOnlySuspect);
   return (
@@ -35,7 +37,7 @@ export function StuckPartitions({ group }: { group: GroupDetails }) {
               .map((stuck) => (
                 <li key={`${stuck.partition} ${stuck.topic}`}>
                   <span>
-                    <Link href={recordsUrl(stuck)}>
+                    <Link href={recordUrl(stuck.topic, stuck.partition, stuck.offset)}>
                       Offset {stuck.offset} of {stuck.topic}-{stuck.partition}
                     </Link>
                     , for {formatDuration(stuck.seconds)}
@@ -61,7 +63,7 @@ export function StuckPartitions({ group }: { group: GroupDetails }) {
           >
             <p>{visibleText(stuck.message)}</p>
             <Advice stuck={stuck} />
-            {allowsChanges() && stuck.abortedOffset !== undefined && (
+            {allowsChanges() && !stuck.keepsUpElsewhere && stuck.abortedOffset !== undefined && (
               <p>
                 <Button onClick={() => setSkipped({ ...stuck, offset: stuck.abortedOffset! })}>
                   Skip only the aborted records
@@ -73,10 +75,6 @@ export function StuckPartitions({ group }: { group: GroupDetails }) {
       {skipped !== undefined && <SkipDialog group={group} stuck={skipped} onClose={() => setSkipped(undefined)} />}
     </>
   );
-}
-
-function recordsUrl({ topic, partition, offset }: StuckGroupPartition): string {
-  return buildUrl(['topics', topic, 'records'], { partition: String(partition), from: `offset:${offset}` });
 }
 
 function Advice({ stuck }: { stuck: StuckGroupPartition }) {
@@ -92,10 +90,11 @@ function Advice({ stuck }: { stuck: StuckGroupPartition }) {
       </p>
     );
   }
+  if (cause === 'damage') return <p>No consumer can read this batch. Skipping it skips all its records.</p>;
   return (
     <p>
-      Check the consumer log: the consumer may be failing on this record or one shortly after it.{' '}
-      {cause === 'record' && RARE_COMMITS} <Link href={recordsUrl(stuck)}>Show the records</Link>
+      {stuck.keepsUpElsewhere ? BLOCKED_PARTITION_ADVICE : `${CHECK_LOG} ${RARE_COMMITS}`}{' '}
+      <Link href={recordUrl(stuck.topic, stuck.partition, stuck.offset)}>Show the record</Link>
     </p>
   );
 }
