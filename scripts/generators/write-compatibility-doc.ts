@@ -36,6 +36,15 @@ applications work with Sluice unchanged, unless they depend on an unsupported fe
 **Not supported:** Kerberos (SASL GSSAPI). Requests that require Kerberos fail immediately with an error.
 [Tiered storage](tiered-storage.md) is built in and does not load Kafka's storage plugins.
 
+**Tools that need JMX or a broker plugin cannot work,** because Sluice does not run on a JVM. \`metric.reporters\` is ignored.
+
+| Instead of | Use |
+| --- | --- |
+| The Prometheus JMX exporter, Jolokia, or a monitoring agent's JMX integration | The [Prometheus endpoint](metrics.md) of each broker |
+| Cruise Control, with its metrics reporter | [Automatic balancing](operations.md#automatic-balancing) or \`sluice cluster rebalance\` |
+| Broker charts in a Kafka UI that reads JMX or Confluent's metrics reporter | The [web console](console.md) or Grafana |
+| A client telemetry plugin (KIP-714) | The built-in [client metrics](metrics.md#client-metrics), which make librdkafka [log one line at startup](troubleshooting.md#librdkafka-logs-telemetry-client-instance-id-changed) |
+
 **Platforms:** The test suites run on Linux x64 with Node 20, 22, 24 and 26. The nightly tests also run the installed
 package on Bun, under Wine, under an ARM emulator, without native packages, and as a non-root user. Sluice has not been tested on
 macOS. See the [notes on macOS and Windows](deployment.md#macos-and-windows).
