@@ -39,6 +39,7 @@ import { includesTopic } from './group/subscribed-topics.ts';
 import { GroupStart } from './group-start.ts';
 import type { HandledRecord, HandledRecords } from './handled-records.ts';
 import { InitialPartitions } from './initial-partitions.ts';
+import { InterruptedRetries } from './interrupted-retries.ts';
 import { OffsetManager } from './offset-manager.ts';
 import { readPosition } from './read-position.ts';
 import { type HandedOver, type MakeRecord, type RecordCollector, RecordDelivery } from './record-delivery.ts';
@@ -69,6 +70,7 @@ let consumers = 0;
 export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, AsyncDisposable {
   /** Runners that call several handlers per delivery check it between the calls. */
   readonly budget: EventLoopBudget;
+  readonly interruptedRetries: InterruptedRetries = new InterruptedRetries();
   readonly #cluster: Cluster;
   readonly #sizer: BatchSizer;
   readonly #options: ResolvedConsumerOptions;
@@ -439,7 +441,9 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
       starting: this.#whyStarting(),
       missing: this.#groupStart?.missing,
       processing: this.#delivery.longestProcessing(),
-      retrying: this.#delivery.longestRetrying(),
+      retrying:
+        this.#delivery.longestRetrying() ??
+        this.interruptedRetries.find(nowMs, this.#assigned.all, member !== undefined && member !== 'stable'),
       schemaWait: this.#delivery.schemaWait(),
     });
   }

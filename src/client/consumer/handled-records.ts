@@ -1,7 +1,6 @@
 /**
  * Tracks the records delivered to `run` handlers. They can finish in any order, but the offset to commit advances only
- * to the
- * first unfinished record of a partition:
+ * to the first unfinished record of a partition:
  *
  *   offset   4     5        6     7        8     9
  *            done  running  done  waiting  done  waiting
@@ -15,6 +14,7 @@
  * `endBatch`.
  */
 
+import { messageOf } from '../../common/base/errors.ts';
 import { type LeaderEpoch, type Offset, partitionName } from '../../common/base/units.ts';
 import type { ClientLog } from '../base/client-log.ts';
 import { type AssignedPartition, type InProgress, markProcessed } from './assigned-partitions.ts';
@@ -88,6 +88,13 @@ export class HandledRecord {
     const { assigned, first, next } = this.delivered;
     const offsets = this.isRange && next - first > 1 ? `offsets ${first} to ${next - 1}` : `offset ${first}`;
     return `${offsets} of ${partitionName(assigned.topic, assigned.partition)}`;
+  }
+
+  /** What the handler is doing, for `health`. */
+  get activity(): string {
+    return this.failure === undefined
+      ? `the handler has been processing ${this.name}`
+      : `the handler has been failing (${messageOf(this.failure.error)}) at ${this.name}`;
   }
 
   /** Sets the records of a batch that the next call gets. The records before them must be processed. */

@@ -4,7 +4,6 @@
  */
 
 import type { Clock } from '../../common/base/clock.ts';
-import { messageOf } from '../../common/base/errors.ts';
 import { type Offset, partitionName } from '../../common/base/units.ts';
 import { CorruptRecords } from '../../common/records/corrupt-records.ts';
 import type { RecordCursor } from '../../common/records/record-cursor.ts';
@@ -293,13 +292,7 @@ export class RecordDelivery<R> {
       const sinceMs = sinceMsOf(each) ?? Infinity;
       if (sinceMs < oldestMs) [oldest, oldestMs] = [each, sinceMs];
     }
-    if (oldest === undefined) return undefined;
-    const { name, failure } = oldest;
-    const what =
-      failure === undefined
-        ? `the handler has been processing ${name}`
-        : `the handler has been failing (${messageOf(failure.error)}) at ${name}`;
-    return { what, durationMs: this.#clock.monotonicMs() - oldestMs };
+    return oldest && { what: oldest.activity, durationMs: this.#clock.monotonicMs() - oldestMs };
   }
 
   schemaWait(): Delay | undefined {

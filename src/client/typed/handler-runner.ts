@@ -237,11 +237,15 @@ class HandlerRunner<K, V, Input> {
         // The length of an outage says nothing about the speed of the handler.
         const sinceMs = handled.transientSinceMs === undefined ? handled.startedMs : handled.calledMs;
         this.#leadLimit?.onFinished(queue, clock.monotonicMs() - sinceMs!);
+        consumer.interruptedRetries.onProcessed();
         consumer.handled.finish(handled);
       } else if (outcome === 'paused') {
         consumer.handled.putBack(handled);
         queue.waiting.unshift(task);
-      } else consumer.handled.giveUp(handled);
+      } else {
+        consumer.interruptedRetries.onGivenUp(handled, clock.monotonicMs());
+        consumer.handled.giveUp(handled);
+      }
     } catch (error) {
       consumer.handled.giveUp(handled);
       this.#failure ??= { error };

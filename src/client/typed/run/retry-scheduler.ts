@@ -6,6 +6,8 @@ const MAX_SLEEP_MS = 1000;
 const PROBE_INTERVAL_MS = 1000;
 /** This many transient failures without a success in between count as an outage. */
 const OUTAGE_FAILURES = 5;
+/** Longer than a rebalance, after which the retries of an outage continue. */
+const MAX_GAP_MS = 60_000;
 
 /**
  * Decides when failed handler calls are retried. Each retry waits for its own backoff. During an outage, it also acts as a
@@ -20,6 +22,7 @@ export class RetryScheduler {
   readonly #probes = new Set<Sleeper>();
   #failures = 0;
   #failingSinceMs = 0;
+  #lastWaitEndedMs = 0;
   #nextProbeAtMs = 0;
 
   constructor(clock: Clock, maxBackoffMs: number) {
@@ -41,7 +44,9 @@ export class RetryScheduler {
   }
 
   /** Returns when the failures began. That survives a rebalance or seek, which replaces the failing task. */
-  onTransientFailure(): number {
+  onTransientFailure(startedMs: number): number {
+    // If the failing records were skipped or moved to another member, no success has ended their outage.
+    if (!this.hasWaiting && startedMs - this.#lastWaitEndedMs > MAX_GAP_MS) this.#failures = 0;
     if (this.#failures++ === 0) this.#failingSinceMs = this.#clock.monotonicMs();
     return this.#failingSinceMs;
   }
@@ -73,6 +78,7 @@ export class RetryScheduler {
       return false;
     } finally {
       this.#sleepers.delete(sleeper);
+      this.#lastWaitEndedMs = this.#clock.monotonicMs();
       if (this.#probes.delete(sleeper)) this.#nextProbe?.wake();
     }
   }

@@ -202,3 +202,31 @@ test('close right after an outage retries an overtaken record at once, so that n
   assert.ok((await world.timeOf(consumer.close())) < 200);
   assert.equal(world.committed(), 2);
 });
+
+test('health() reports an outage throughout a rebalance, until the record is processed', async (context) => {
+  const { world, consumer } = setUp(context, [['a']], { heartbeatIntervalMs: 500 });
+  let isDown = true;
+  const states = new Set();
+  const probe = () => states.add(consumer.health().state);
+  void consumer.run(() => probe() && isDown && fail('down'), OPTIONS);
+  await world.brokers.pass(16_000);
+  states.clear();
+  const { generation } = world.group;
+  world.group.revokesNext = true;
+  for (let ms = 0; ms < 700; ms++) await world.brokers.pass(1).then(probe);
+  assert.deepEqual([world.group.generation, [...states]], [generation + 1, ['retrying']]);
+  isDown = false;
+  await world.brokers.pass(2000);
+  assert.equal(consumer.health().state, 'idle');
+});
+
+test('a single transient failure long after a skipped one does not fail health()', async (context) => {
+  const { world, consumer } = setUp(context, [['a']]);
+  void consumer.run(() => fail('down'), OPTIONS);
+  await world.brokers.pass(1000);
+  consumer.seek({ topic: TOPIC, partition: 0 }, 1);
+  await world.brokers.pass(70_000);
+  world.logs.append(TOPIC, 0, ['b']);
+  await world.brokers.pass(1000);
+  assert.equal(consumer.health().state, 'working');
+});

@@ -159,7 +159,7 @@ export class TaskProcessor<Input> {
   /** These retries never run out, so they yield to everything that waits for the record. */
   async #retryTransient(record: HandledRecord): Promise<Outcome | undefined> {
     const { consumer, onTransientFailure } = this.#parts;
-    const failingSinceMs = this.scheduler.onTransientFailure();
+    const failingSinceMs = this.scheduler.onTransientFailure(record.startedMs!);
     record.transientSinceMs ??= failingSinceMs;
     onTransientFailure();
     const retryAtMs = this.#retryAtMs(record);
