@@ -28,6 +28,17 @@ test('a record awaiting a retry is processed once after a backward seek', async 
   assert.ifError(failure);
 });
 
+test('process finishes a transaction whose handler first hangs and then exceeds the transaction timeout', async () => {
+  const records = [0, 1].map((id) => ({ id, partition: 0, key: 'k', bytes: 10 }));
+  const { failure } = await simulateProgram({
+    ...PLAIN,
+    api: 'process',
+    backlog: [{ records, aborts: false }],
+    actions: { 0: { kind: 'hang' }, 1: { kind: 'slow', forMs: 130_000, heartbeats: false } },
+  });
+  assert.ifError(failure);
+});
+
 for (const kind of [...AUTHENTICATION_CONDITIONS, 'failFetches'] as const) {
   test(`group members survive an application-side fault: ${kind}`, async () => {
     for (const api of ['records', 'process', 'worker', 'eachMessage'] as const) {

@@ -125,7 +125,9 @@ async function finishRecords(run: ProgramRun): Promise<string | undefined> {
     // A transaction finishes all its records or none, so each hung handler in it costs a deadline of its own.
     for (const { action, startMs } of program.api === 'process' ? facts.attempts : [])
       if (action?.kind === 'hang') progressMs = Math.max(progressMs, startMs);
-    if (application.nowMs - progressMs > MAX_STANDSTILL_MS)
+    const excusedMs =
+      program.api === 'process' ? slowHandlersMs(facts, open[0]?.partition, progressMs, application.nowMs) : 0;
+    if (application.nowMs - progressMs - excusedMs > MAX_STANDSTILL_MS)
       return open.length > 0 ? `${nameOf(open[0]!)} is never finished` : 'the program never comes to rest';
     supervisor.watch(facts);
     await run.sleep(Math.max(QUIET_MS, (application.nowMs - progressMs) / 4));
@@ -136,6 +138,15 @@ async function finishRecords(run: ProgramRun): Promise<string | undefined> {
     const needsBrokers = isQuiet && (program.api === 'process' || program.api === 'worker' || program.hasDeadLetters);
     facts = new Facts(needsBrokers ? await run.evidence() : { ...facts.evidence, history: [...history] });
   }
+}
+
+/** The planned time that slow handlers have spent on a partition within a period. Their transaction cannot commit meanwhile. */
+function slowHandlersMs({ attempts }: Facts, partition: number | undefined, fromMs: number, untilMs: number): number {
+  let totalMs = 0;
+  for (const { action, startMs } of attempts.filter((each) => each.partition === partition))
+    if (action?.kind === 'slow')
+      totalMs += Math.max(0, Math.min(untilMs, startMs + action.forMs) - Math.max(fromMs, startMs));
+  return totalMs;
 }
 
 /** Sees to it that the group has a member that can take over from a hung one. */
