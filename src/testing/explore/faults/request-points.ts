@@ -17,6 +17,8 @@ interface Series {
   isRepeat?: boolean;
   /** The number of effects before the last request. */
   effects?: number;
+  /** How many requests in a row were repeats with no effect in between. */
+  futileRepeats: number;
 }
 
 /**
@@ -59,7 +61,9 @@ export class RequestPoints {
     const isNumbered = !isRepeat || series.occurrences < progress.records + COUNTED_POLLS;
     if (isNumbered) series.occurrences++;
     // A poll can find new work only if something has changed since the last one.
-    const isFutile = isRepeat && series.effects === this.equivalents.effects && progress.isCaughtUp;
+    series.futileRepeats = isRepeat && series.effects === this.equivalents.effects ? series.futileRepeats + 1 : 0;
+    // A handler also repeats its statements once, when it retries or takes over an unfinished record.
+    const isFutile = series.futileRepeats > (progress.isCaughtUp ? 0 : 1);
     series.effects = this.equivalents.effects;
     if (isNumbered && !isFutile) progress.onActivity();
     else this.#polls.add(found);
@@ -83,7 +87,7 @@ export class RequestPoints {
   }
 
   #seriesOf(key: string): Series {
-    const series = this.#series.get(key) ?? { occurrences: 0, requests: 0, lastContent: undefined };
+    const series = this.#series.get(key) ?? { occurrences: 0, requests: 0, futileRepeats: 0, lastContent: undefined };
     if (this.#series.size < MAX_SERIES) this.#series.set(key, series);
     return series;
   }
