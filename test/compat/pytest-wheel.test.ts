@@ -37,7 +37,11 @@ test('the wheel', async (context) => {
 
   await context.test('shares the cluster with session-scoped fixtures', async () => {
     assert.match(await pytest(0, 'test_session.py', 'test_prices.py'), / 8 passed in /);
-    assert.match(await pytest(0, '-o', 'kafka_cluster_args=', 'test_open_producer.py'), / 3 passed in /);
+    for (const brokers of [1, 3])
+      assert.match(
+        await pytest(0, '-o', `kafka_cluster_args=--brokers ${brokers}`, 'test_open_producer.py'),
+        / 3 passed in /,
+      );
   });
 
   await context.test('explores blocking and asyncio services on secured brokers', async () => {

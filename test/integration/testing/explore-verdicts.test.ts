@@ -152,3 +152,21 @@ test('a stopped search prints how far it got, and startAt continues from there',
     [[1, 0], ['before startAt']],
   );
 });
+
+test('a search updates one progress line on a terminal, unless CI is set', async (context) => {
+  const write = context.mock.method(process.stderr, 'write', () => true);
+  const [{ isTTY }, { CI = '' }] = [process.stderr, process.env];
+  const outputWith = async (ci: string) => {
+    process.env.CI = ci;
+    write.mock.resetCalls();
+    await explore(TOPICS, (cluster) => cluster.client().producer().send({ topic: 'orders', value: 'lamp' }));
+    return write.mock.calls.map((call) => call.arguments[0].replaceAll('\r\x1b[K', '<clear>')).join('');
+  };
+  context.after(() => {
+    process.stderr.isTTY = isTTY;
+    process.env.CI = CI;
+  });
+  process.stderr.isTTY = true;
+  assert.match(await outputWith(''), /<clear>explore: 0 of 1 fault points in .* left\r<clear>explore tried 1 of 1/);
+  assert.doesNotMatch(await outputWith('true'), /<clear>|\r/);
+});

@@ -22,10 +22,13 @@ def test_the_next_test_can_create_the_topic(producer, kafka_cluster, partitions)
     kafka_cluster.create_topic("parcels", partitions)
     with pytest.raises(ClusterError, match="TOPIC_ALREADY_EXISTS"):
         kafka_cluster.create_topic("parcels")
+    # With several brokers, librdkafka can reconnect without reloading its metadata, so only a new client is sure to.
+    assert len(Producer(kafka_cluster.settings).list_topics(timeout=30).topics["parcels"].partitions) == partitions
+    partition = partitions - 1 if len(kafka_cluster.brokers()) == 1 else 0
     # A busy machine can delay the producer's refresh. Without the fixture's help, it would come after five minutes.
     for _ in range(200):
         with suppress(KafkaException):
-            producer.produce("parcels", "lamp", partition=partitions - 1)
+            producer.produce("parcels", "lamp", partition=partition)
             break
         time.sleep(0.1)
     producer.flush(30)
