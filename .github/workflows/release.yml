@@ -90,6 +90,8 @@ jobs:
       - uses: actions/upload-pages-artifact@v4
         with:
           path: dist/release/site
+          # The default of one day is too short for rerunning a failed release.
+          retention-days: 30
 
   check-access:
     needs: [packages, wheel, image, site]

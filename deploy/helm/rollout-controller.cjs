@@ -6,6 +6,7 @@
 // every version of the image.
 const { once } = require('node:events');
 const { readFileSync } = require('node:fs');
+const http = require('node:http');
 const https = require('node:https');
 const { json } = require('node:stream/consumers');
 const { setTimeout: sleep } = require('node:timers/promises');
@@ -36,7 +37,8 @@ function isRollingOut({ spec, status }) {
 function choosePartition({ status }, pods) {
   const isUpdated = (pod) => pod?.metadata.labels['controller-revision-hash'] === status.updateRevision;
   const last = Math.max(pods.length - 1, 0);
-  if (status.currentRevision === status.updateRevision && pods.filter(Boolean).every(isUpdated)) return last;
+  // A rollback returns to a revision that has worked. Shielding the failed pod from it would block Kubernetes 1.37 forever.
+  if (status.currentRevision === status.updateRevision) return pods.filter(Boolean).every(isUpdated) ? last : 0;
   const next = pods.findLastIndex((pod) => !isUpdated(pod));
   return Math.max(pods.slice(next + 1).every(hasStarted) ? next : next + 1, 0);
 }
@@ -102,12 +104,18 @@ async function request(method, path, body) {
 }
 
 async function main() {
+  // Makes `helm --wait` fail if the controller cannot do its job.
+  let isReady = false;
+  http.createServer((_, response) => response.writeHead(isReady ? 200 : 503).end()).listen(process.env.READINESS_PORT);
   for (let lastFailure; ; await sleep(POLL_INTERVAL_MS)) {
     try {
       await reconcile();
+      isReady = true;
       lastFailure = undefined;
     } catch ({ message, isConflict }) {
-      if (!isConflict && message !== lastFailure) console.error(`Rollouts of ${name} are paused: ${message}`);
+      if (isConflict) continue;
+      isReady = false;
+      if (message !== lastFailure) console.error(`Rollouts of ${name} are paused: ${message}`);
       lastFailure = message;
     }
   }

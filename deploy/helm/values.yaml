@@ -86,6 +86,8 @@ updateStrategy: RollingUpdate
 # API, and has its own service account, so list registry credentials in image.pullSecrets. Keep it on Kubernetes 1.37 and later.
 rolloutController:
   enabled: true
+  podLabels: {}
+  podAnnotations: {}
 # How long a broker may take to hand over its partitions and write everything to disk.
 terminationGracePeriodSeconds: 120
 clusterDomain: cluster.local

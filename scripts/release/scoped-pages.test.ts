@@ -8,7 +8,7 @@ import { scopeNames, scopePage } from './scoped-pages.ts';
 
 const publication = { names: packageNames('acme'), image: 'images.example.com/acme/sluice' };
 const UNPUBLISHED =
-  /not (been )?published|sluice\S*\.(tgz|whl)|(from |import\(|require\()['"]sluice|(npx|npm install( -g)?) sluice|npm:sluice/;
+  /not (been )?published|sluice\S*\.(tgz|whl)|(from |import\(|require\()['"]sluice|(npx|npm install( -g)?) sluice|npm:sluice|root -g\)\/sluice/;
 
 test('no published page imports an unscoped package, installs a local build, or calls Sluice unpublished', () => {
   const pages = readdirSync(join(projectRoot, 'docs')).filter((name) => name.endsWith('.md'));

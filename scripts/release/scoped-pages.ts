@@ -14,8 +14,9 @@ export interface Publication {
 
 type Passage = readonly [page: string, pattern: RegExp, replacement: string];
 
-/** `sluice` alone is the command, except in an import, after "package", and in a link to the entry point. */
+/** `sluice` alone is the command, except in an installed path, in an import, after "package", and in a link to the entry point. */
 const PACKAGE_NAMES = [
+  /(?<=\$\(npm root -g\)\/|node_modules\/)sluice(?=\/)/g,
   /(?<=(?:from |import\(|require\()['"])sluice(?:-client)?(?=['"])/g,
   /(?<=['"`])sluice(?:-client)?(?=\/(?:kafkajs|producer|testing)\b)/g,
   /(?<=`)sluice-(?:client|kafkajs)(?=`)/g,

@@ -43,10 +43,18 @@ it('the chart passes the linter, renders options correctly, and rejects invalid 
   for (const pair of Object.entries(config)) assert.ok(rendered.includes(` ${pair.join('=')}\n`), rendered);
   assert.doesNotMatch(rendered, /8081/);
   assert.match(rendered, /kind: Deployment.* partition: 2\n/s);
-  for (const values of [{ rolloutController: { enabled: false } }, { replicas: 1, controllers: 1 }]) {
-    assert.doesNotMatch(await run(['template', '--kube-version=1.36.0'], values), /kind: (Deployment|Role)|partition:/);
-    assert.match(await run(['template', '--kube-version=1.37.0'], values), / partition: 0\n/);
-  }
+  const [disabled, single] = [{ rolloutController: { enabled: false } }, { replicas: 1, controllers: 1 }];
+  const renderFor = (version: string, values: object) => run(['template', `--kube-version=${version}`], values);
+  for (const values of [disabled, single])
+    assert.doesNotMatch(await renderFor('1.36.0', values), /kind: (Deployment|Role)|partition:/);
+  assert.match(await renderFor('1.37.0', single), / partition: 0\n/);
+  await assert.rejects(renderFor('1.37.0', disabled), /updateStrategy=OnDelete/);
+  assert.match(await renderFor('1.37.0', { ...disabled, updateStrategy: 'OnDelete' }), /type: OnDelete/);
+  const labeled = await run(['template'], {
+    podLabels: { app: 'kafka' },
+    rolloutController: { podLabels: { team: 'data' } },
+  });
+  assert.match(labeled, / labels: \{"sluice\/rollout-controller":"[\w-]+","team":"data"\}\n/);
   const withRegistry = await run(['template'], { tls: { enabled: true }, schemaRegistry: { enabled: true } });
   assert.match(withRegistry, / sluice\.schema\.registry\.security\.listener\.name=CLIENT\n/);
   assert.equal(withRegistry.match(/\n +- \{ name: registry, \w+: 8081/g)?.length, 3, 'both services and the pod');

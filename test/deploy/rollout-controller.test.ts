@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { eventually } from '../../src/common/base/until.test-support.ts';
+import { blocksOf } from '../harness/manual/blocks.ts';
 import { projectRoot } from '../harness/system/paths.ts';
+import { unusedPorts } from '../harness/system/ports.ts';
 import { type ApiServer, startApiServer } from './api-server.ts';
 import { rolloutControllerStarter } from './rollout-controller.ts';
 
@@ -12,7 +14,8 @@ const retention = (hours: string) => `--set-json 'config={"log.retention.hours":
 it('the partition protects every pod that a rollout has not reached', async (t) => {
   const api = await startApiServer(t, 4);
   if (api === undefined) return;
-  const { upgrade, report, expect, finishRollout } = chartIn(api);
+  const [readinessPort] = await unusedPorts(1);
+  const { upgrade, report, expect, finishRollout } = chartIn(api, readinessPort!);
 
   await t.test('a failed upgrade from the 0.3.0 chart leaves restarted and evicted pods their config', async () => {
     await api.shell(`git -C '${projectRoot}' archive --prefix released/ ${RELEASE_WITHOUT_CONTROLLER}:deploy/helm | tar -x
@@ -52,12 +55,32 @@ it('the partition protects every pod that a rollout has not reached', async (t) 
     await report(2, 'ready');
   });
 
+  await t.test('a rollback exposes the failed pod without waiting for the pods above it', async () => {
+    await upgrade(retention('4'));
+    await expect(2, '2 2 4');
+    await report(2, 'ready');
+    await expect(1, '2 4 4');
+    await api.shell('helm rollback sluice');
+    await expect(0, '2 4 2');
+    await report(2, 'ready');
+    await expect(2, '2 2 2');
+    await report(1, 'ready');
+  });
+
   await t.test('a change without Helm reaches every pod, and the partition follows scaling', async () => {
     await api.shell('kubectl rollout restart statefulset/sluice');
     await finishRollout('2', '2');
+    await api.shell(blocksOf('kubernetes.md', 'Upgrades and restarts')[0]!.replace(/^helm .*/, ''));
     await upgrade('--set replicas=4');
     await expect(3, '2 2 2 2');
     await report(3, 'ready');
+  });
+
+  await t.test('the controller is ready only while it can use the Kubernetes API', async () => {
+    const probe = async () => (await fetch(`http://127.0.0.1:${readinessPort}`)).status;
+    assert.equal(await probe(), 200);
+    await api.shell('kubectl delete rolebinding sluice-rollout');
+    await eventually(async () => assert.equal(await probe(), 503));
   });
 
   await t.test('a rollback to the 0.3.0 chart removes the partition', async () => {
@@ -66,8 +89,8 @@ it('the partition protects every pod that a rollout has not reached', async (t) 
   });
 });
 
-function chartIn(api: ApiServer) {
-  const startControllers = rolloutControllerStarter(api);
+function chartIn(api: ApiServer, readinessPort: number) {
+  const startControllers = rolloutControllerStarter(api, readinessPort);
   const readSet = () => api.request('GET', 'apis/apps/v1', 'statefulsets/sluice');
   const upgrade = async (flags: string) => {
     await api.shell(`helm upgrade sluice deploy/helm --reuse-values ${flags}`);

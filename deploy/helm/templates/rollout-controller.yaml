@@ -2,8 +2,9 @@
 {{- if include "sluice.hasRolloutController" . }}
 {{- $set := include "sluice.name" . }}
 {{- $name := print $set "-rollout" }}
-{{- /* The services and the disruption budget must not select this pod. */}}
-{{- $selector := dict "app.kubernetes.io/name" "sluice-rollout" "app.kubernetes.io/instance" .Release.Name }}
+{{- /* The pod shares no label with the brokers, whose services, disruption budgets and anti-affinity rules must not match it. */}}
+{{- $selector := dict "sluice/rollout-controller" $set }}
+{{- $values := .Values.rolloutController | default dict }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -39,7 +40,8 @@ spec:
     matchLabels: {{ toJson $selector }}
   template:
     metadata:
-      labels: {{ merge dict $selector .Values.podLabels | toJson }}
+      labels: {{ merge dict $selector ($values.podLabels | default dict) | toJson }}
+      annotations: {{ $values.podAnnotations | default dict | toJson }}
     spec:
       serviceAccountName: {{ $name }}
       enableServiceLinks: false
@@ -68,6 +70,12 @@ spec:
             - | {{- .Files.Get "rollout-controller.cjs" | trim | nindent 14 }}
             - {{ quote .Release.Namespace }}
             - {{ $set }}
+          env:
+            - { name: READINESS_PORT, value: "8093" }
+          readinessProbe:
+            httpGet: { port: 8093 }
+            periodSeconds: 5
+            timeoutSeconds: 5
           # A namespace with a resource quota may reject pods without limits.
           resources:
             requests: { cpu: 10m, memory: 64Mi }

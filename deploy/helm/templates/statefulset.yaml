@@ -22,6 +22,9 @@ spec:
     rollingUpdate:
       partition: {{ sub .Values.replicas 1 }}
     {{- else if semverCompare ">=1.37.0-0" .Capabilities.KubeVersion.Version }}
+    {{- if gt (int .Values.replicas) 1 }}
+    {{- fail "On Kubernetes 1.37 and later, a rolling update without the rollout controller can lose the quorum. Set rolloutController.enabled=true or updateStrategy=OnDelete." }}
+    {{- end }}
     # Without this field, an unavailable pod is deleted and recreated with its old revision in a loop.
     rollingUpdate:
       partition: 0
