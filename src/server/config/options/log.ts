@@ -156,7 +156,7 @@ export const logOptions = {
   ),
   'sluice.log.writer.thread': string(
     { default: 'auto', allowed: ['auto', 'always', 'never'] },
-    'Controls whether each log directory has a dedicated writer thread, so that a slow disk delays only its own partitions. With `auto`, writer threads are used if there are multiple log directories, or while the only directory is slow. Setting `never` avoids two memory copies per batch.',
+    'Controls whether each log directory has a dedicated writer thread, so that a slow disk delays only its own partitions. With `auto`, writer threads are used if there are multiple log directories, while the only directory is slow, and for partitions under bulk load. Setting `never` avoids two memory copies per batch.',
   ),
   'min.insync.replicas': int(
     { default: 1, min: 1, mode: CLUSTER_WIDE },

@@ -151,6 +151,8 @@ test('appends to a log move off the event loop during its writeback, and appends
   assert.deepEqual([log(0).endOffset, log(0).recoveryPoint], [3, 0], 'the append does not wait for the flush');
   endSync();
   await wait(1);
+  assert.equal(isWrittenAtOnce(log(0)), false, 'the bulk load may continue');
+  await wait(10);
   assert.equal(isWrittenAtOnce(log(0)), true);
 });
 

@@ -18,7 +18,7 @@ import { WriteBacklog } from './write-backlog.ts';
 
 /**
  * sluice.log.writer.thread. With `auto`, each directory has a thread if there are several. A single directory uses one
- * only while its disk is slow.
+ * only while its disk is slow, and for logs under bulk load.
  */
 export type WriterThreadMode = 'auto' | 'always' | 'never';
 

@@ -1,5 +1,4 @@
 import { assert } from '../../../common/base/assert.ts';
-import type { IoBatch } from '../../../common/base/scheduling/io-batch.ts';
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
@@ -30,7 +29,6 @@ export interface WriteListener {
 export type WriteTime = 'now' | 'soon' | 'batched';
 
 interface WriteParts extends ThreadParts {
-  readonly ioBatch: IoBatch;
   readonly verifications: TransactionVerifications;
   readonly missedBatches: MissedBatches;
   readonly recentWrites: RecentWrites;
@@ -110,7 +108,7 @@ export class LogWrites implements JobOwner {
     if (!space.allows(bytes)) return storageError(health.noteError(fullDiskError(), 'append to the log'));
     // On a disk that is nearly full, only the write can tell whether the batches fit.
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'batched';
-    if (time !== 'now' && (this.thread.isActive || this.blocked !== undefined)) {
+    if (time !== 'now' && (this.thread.isNeededFor(this.#staged.sizeBytes + bytes.length) || this.blocked !== undefined)) {
       if (this.#isOverflowing)
         return rejectAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records are waiting to be written to disk');
       this.thread.weight = time === 'soon' ? REPLICATION_WEIGHT : 1;
@@ -165,7 +163,7 @@ export class LogWrites implements JobOwner {
   /** Begins to write the staged batches. Without a writer thread, that is done when it returns. */
   start(): void {
     if (this.blocked === undefined) {
-      if (this.thread.isActive) this.thread.submitNext();
+      if (this.thread.isNeededFor(this.#staged.sizeBytes)) this.thread.submitNext();
       else this.#writeStaged();
     }
     this.report();

@@ -10,16 +10,16 @@ function stage(staged: StagedBatches, ...sizes: number[]): ArrayBufferLike {
   return staged.view().buffer;
 }
 
-test('a staging buffer grows with spare capacity, and the next one starts at the size last needed, up to 64 KiB', () => {
+test('a staging buffer grows with spare capacity, and the next one starts at the size last needed, up to 256 KiB', () => {
   const staged = new StagedBatches();
   const first = stage(staged, 1);
   assert.equal(stage(staged, 4 * KIB - 1), first);
   assert.equal(stage(staged, 3 * KIB).byteLength, 16 * KIB);
   assert.equal(stage(new StagedBatches(), 4 * KIB), first);
-  for (const expected of [8 * KIB, 64 * KIB]) {
+  for (const expected of [8 * KIB, 256 * KIB]) {
     staged.remove(staged.length);
     assert.deepEqual([stage(staged).byteLength, stage(staged, 1).byteLength], [0, expected]);
-    stage(staged, 100 * KIB);
+    stage(staged, 400 * KIB);
   }
 });
 

@@ -4,7 +4,7 @@ const MIN_BYTES_LOG2 = 12;
 /** Limit of the memory that is kept for reuse. */
 const MAX_FREE_BYTES = 8 * 2 ** 20;
 /** A log's first buffer has the size that it needed last time, up to this limit. */
-const MAX_FIRST_BYTES = 64 * 1024;
+const MAX_FIRST_BYTES = 256 * 1024;
 const EMPTY: Buffer = Buffer.alloc(0);
 
 /** Free buffers by the logarithm of their size. */

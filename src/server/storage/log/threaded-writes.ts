@@ -1,4 +1,5 @@
 import { assert } from '../../../common/base/assert.ts';
+import type { IoBatch } from '../../../common/base/scheduling/io-batch.ts';
 import type { JobResult } from '../../system/file-threads/write-thread.ts';
 import type { QueuedJob } from '../directories/directory-writer.ts';
 import { fullDiskError, type LogSpace } from './log-space.ts';
@@ -6,6 +7,7 @@ import { indexJob } from './maintenance-jobs.ts';
 import type { RollParts, SegmentRoller } from './segment-roller.ts';
 
 export interface ThreadParts extends RollParts {
+  readonly ioBatch: IoBatch;
   readonly space: LogSpace;
   readonly roller: SegmentRoller;
 }
@@ -20,6 +22,11 @@ export interface JobOwner {
   start(): void;
 }
 
+/** A log that keeps receiving 4 MB/s has its next large flush within this time. */
+const BULK_LOAD_MS = 5000;
+/** For a smaller write, the round trip to the thread costs several times as much as the write itself. */
+const MIN_BULK_WRITE_BYTES = 12 * 1024;
+
 /**
  * Writes a log's staged batches and index entries in its directory's writer thread, so that the event loop does not wait for the disk.
  *
@@ -33,6 +40,7 @@ export class ThreadedWrites {
   #hasJob = false;
   #onJobEnd: (() => void) | undefined;
   #isWritingBack = false;
+  #bulkLoadEndMs = Number.NEGATIVE_INFINITY;
   /** After a failure, index entries stay in memory until an append succeeds, so that their job is not retried in a loop. */
   #skipsIndexes = false;
 
@@ -45,9 +53,10 @@ export class ThreadedWrites {
     return this.#hasJob;
   }
 
-  /** Whether the next write must use the thread. */
-  get isActive(): boolean {
-    return this.#hasJob || this.#isWritingBack || this.#log.writer?.isActive === true;
+  /** Whether the next write, of this size, must use the thread. */
+  isNeededFor(bytes: number): boolean {
+    if (this.#hasJob || this.#isWritingBack || this.#log.writer?.isActive === true) return true;
+    return bytes >= MIN_BULK_WRITE_BYTES && this.#log.ioBatch.monotonicMs() < this.#bulkLoadEndMs;
   }
 
   /** Resolves when the running job has ended. For one caller at a time. */
@@ -61,12 +70,16 @@ export class ThreadedWrites {
   /**
    * Uses the thread until `flush` resolves. While ext4 allocates blocks for megabytes of dirty pages, it holds a lock that
    * an append to the same file needs, at times for 200 ms. That then delays only this log.
+   *
+   * Large writes stay in the thread for a while afterwards. A log under bulk load always has megabytes of dirty pages, and the
+   * kernel or another process can start their writeback at any time.
    */
   async useDuring(flush: Promise<unknown>): Promise<void> {
     this.#isWritingBack = this.#log.writer?.canStartThread === true;
     try {
       await flush;
     } finally {
+      if (this.#isWritingBack) this.#bulkLoadEndMs = this.#log.clock.monotonicMs() + BULK_LOAD_MS;
       this.#isWritingBack = false;
     }
   }

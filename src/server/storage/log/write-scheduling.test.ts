@@ -187,7 +187,30 @@ describe('the writer thread', () => {
       coordinate(log);
       assert.equal(log.endOffset, 3);
     });
+
+    test(`for five seconds after a large flush, only large writes use the writer thread, if enabled (${mode})`, async () => {
+      const { log, run } = logFixture({}, mode);
+      await writeControls(log).useThreadDuring(run());
+      await run(4990);
+      coordinate(log);
+      produce(log, plain(16_000));
+      await run();
+      assert.equal(log.endOffset, mode === 'auto' ? 1 : 2);
+      await run(10);
+      produce(log, plain(16_000));
+      assert.equal(log.endOffset, 3);
+    });
   }
+
+  test('under bulk load, a small batch follows a staged large one into the writer thread', async () => {
+    const { log, run } = logFixture({}, 'auto');
+    await writeControls(log).useThreadDuring(run());
+    produce(log, plain(16_000));
+    coordinate(log);
+    assert.equal(log.endOffset, 0);
+    await run(10);
+    assert.equal(log.endOffset, 2);
+  });
 });
 
 describe('backpressure', () => {
