@@ -66,6 +66,10 @@ export class IoBatch {
     this.#add(this.#writes, task);
   }
 
+  get queuedWrites(): number {
+    return this.#writes.length;
+  }
+
   respond(task: Task): void {
     this.#add(this.#responses, task);
   }
@@ -190,6 +194,10 @@ class TaskQueue {
 
   get isEmpty(): boolean {
     return this.#tail === 0;
+  }
+
+  get length(): number {
+    return this.#tail - this.#head;
   }
 
   push(task: Task): void {

@@ -5,6 +5,8 @@
  */
 import type { Clock } from '../../../common/base/clock.ts';
 import type { Offset } from '../../../common/base/units.ts';
+import type { Steps } from '../../system/scheduling/steps.ts';
+import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import { Log } from '../log/log.ts';
 import type { LogDirectory } from './log-directory.ts';
 
@@ -36,6 +38,7 @@ export const DEFAULT_FLUSH_LIMITS: BackgroundFlushLimits = {
 /** Limits of one round for logs that are due by age, of which there may be thousands. The time limit protects slow disks. */
 const MAX_AGED_LOGS = 50;
 const MAX_AGED_MS = 200;
+const LOGS_PER_STEP = 256;
 /** A checkpoint lists every log in the directory, so small advances are batched into one write. */
 const CHECKPOINT_DELAY_MS = 5000;
 
@@ -59,7 +62,7 @@ export class BackgroundFlush {
 
   /** Call every second, after the previous round has ended. */
   async runRound(): Promise<void> {
-    for (const log of this.#noteChangedLogs()) {
+    for (const log of await TurnBudget.of(this.#clock).runSoon('background flush', this.#noteChangedLogs())) {
       await Log.partsOf(log).writes.thread.useDuring(this.#flush(log));
       this.#checkpointDueMs = Number.NEGATIVE_INFINITY;
     }
@@ -98,11 +101,13 @@ export class BackgroundFlush {
   }
 
   /** Returns the logs that are due by size. Stops tracking those that need no flush until they change again. */
-  #noteChangedLogs(): Log[] {
+  *#noteChangedLogs(): Steps<Log[]> {
     const nowMs = this.#clock.monotonicMs();
     const large: Log[] = [];
     const { changedLogs } = this.#directory;
+    let count = 0;
     for (const log of changedLogs) {
+      if (++count % LOGS_PER_STEP === 0) yield;
       if (log.offline || !this.#needsFlush(log)) {
         changedLogs.delete(log);
         continue;

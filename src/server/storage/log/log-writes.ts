@@ -108,7 +108,10 @@ export class LogWrites implements JobOwner {
     if (!space.allows(bytes)) return storageError(health.noteError(fullDiskError(), 'append to the log'));
     // On a disk that is nearly full, only the write can tell whether the batches fit.
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'batched';
-    if (time !== 'now' && (this.thread.isNeededFor(this.#staged.sizeBytes + bytes.length) || this.blocked !== undefined)) {
+    if (
+      time !== 'now' &&
+      (this.thread.isNeededFor(this.#staged.sizeBytes + bytes.length) || this.blocked !== undefined)
+    ) {
       if (this.#isOverflowing)
         return rejectAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records are waiting to be written to disk');
       this.thread.weight = time === 'soon' ? REPLICATION_WEIGHT : 1;

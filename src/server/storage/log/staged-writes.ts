@@ -22,6 +22,11 @@ const MIN_UNCOPIED_BYTES = 12 * 1024;
  * the same I/O batch re-enables staging.
  */
 const MAX_UNSHARED_ROUNDS = 3;
+/**
+ * A log's first append is not staged behind this many queued writes. A first write is slow, and staged writes do not count against
+ * the connection's time slice, so a producer that reaches thousands of new partitions would stall other clients.
+ */
+const MAX_QUEUED_FIRST_WRITES = 8;
 /** More than this would be evicted from the CPU cache before it is written. */
 const MAX_COALESCED_BYTES = 256 * 1024;
 
@@ -73,6 +78,9 @@ export class StagedWrites {
   isWorthCoalescing(bytes: Buffer): boolean {
     if (bytes.length >= MIN_UNCOPIED_BYTES) return false;
     const { round, expectsRequests } = this.#log.ioBatch;
+    const isFirst = this.#round === -1;
+    if (isFirst && this.#log.ioBatch.queuedWrites >= MAX_QUEUED_FIRST_WRITES)
+      this.#unsharedRounds = MAX_UNSHARED_ROUNDS;
     this.#unsharedRounds = round === this.#round ? 0 : Math.min(this.#unsharedRounds + 1, MAX_UNSHARED_ROUNDS);
     this.#round = round;
     if (!this.isEmpty) return this.sizeBytes < MAX_COALESCED_BYTES;

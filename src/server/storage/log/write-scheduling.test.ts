@@ -19,6 +19,16 @@ import {
 } from './log-fixture.test-support.ts';
 
 describe('staging', () => {
+  test('an I/O batch stages the first append of at most eight logs, and the second append of any log', () => {
+    const { dependencies } = logFixture();
+    const logs = Array.from({ length: 10 }, (_, partition) => newLog(`/new-${partition}`, {}, dependencies));
+    for (const log of [...logs, ...logs]) assert.ok(produce(log).ok);
+    assert.deepEqual(
+      logs.map((log) => log.endOffset),
+      [0, 0, 0, 0, 0, 0, 0, 0, 1, 1],
+    );
+  });
+
   test('a large batch or a coordinator append is written immediately, after the staged batches', () => {
     const { log, events } = logFixture();
     produce(log);
