@@ -27,7 +27,7 @@ export interface MeasuredKeyQueue {
 
 export class LeadLimit {
   readonly #handled: HandledRecords;
-  /** The key queues that are too far behind, each with the record after which it holds its partition. */
+  /** Per-key queues that are too far behind, each with its last waiting record. That partition delivers nothing later until the queue catches up. */
   readonly #holding = new Map<MeasuredKeyQueue, HandledRecord>();
   #durationMs: number | undefined;
 
