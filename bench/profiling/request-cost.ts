@@ -9,7 +9,7 @@
  *   --perf          lists those with the most time
  */
 import { readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { codePath, projectRoot } from '../../test/harness/system/paths.ts';
 import { runSuccessfully } from '../../test/harness/system/program.ts';
@@ -113,7 +113,7 @@ class MeasuredBroker {
 
 const loads = options.only.split(',') as LoadName[];
 if (!loads.every((load) => load in LOADS)) throw new Error(`the loads are ${Object.keys(LOADS).join(', ')}`);
-const brokers = await Promise.all([projectRoot, ...options.against].map(MeasuredBroker.start));
+const brokers = await Promise.all([projectRoot, ...options.against].map((root) => MeasuredBroker.start(resolve(root))));
 const onAll = <T>(use: (broker: MeasuredBroker) => Promise<T>): Promise<T[]> => Promise.all(brokers.map(use));
 
 async function medians(count: number, measure: (broker: MeasuredBroker) => Promise<number>): Promise<number[]> {
