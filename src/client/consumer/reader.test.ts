@@ -276,7 +276,7 @@ test('an aborted reader fails with ABORTED, and a closed reader ends normally', 
     assert.deepEqual(offsets, range(0, 3));
   }));
 
-test('reports its progress', () =>
+test('progress() returns the next offset and the high watermark', () =>
   withRecords(1, 4, async ({ open }) => {
     const reader = await open();
     assert.deepEqual(reader.progress(), [{ topic: 'orders', partition: 0, next: 0, highWatermark: -1 }]);

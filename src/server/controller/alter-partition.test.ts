@@ -263,7 +263,7 @@ function outcomeOf(spec: ImageSpec, request: IsrRequest) {
 }
 
 for (const isHandover of [true, false]) {
-  test(`a handover in the format of ${isHandover ? 'this version' : '0.3.0'} elects only a responsive broker`, () => {
+  test(`a leadership transfer request in the format of ${isHandover ? 'this version' : '0.3.0'} elects only a responsive broker`, () => {
     const spec = { brokers: [1, 2, 3], partitions: [{ replicas: [1, 2, 3], isr: [1, 2, 3] }] };
     const outcome = (silent: number[]) => outcomeOf(spec, { isr: ALL.slice(1), isHandover, silent });
     assert.deepEqual(outcome([]), { error: 'NEW_LEADER_ELECTED', leader: 2 });

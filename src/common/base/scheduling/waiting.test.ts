@@ -24,7 +24,7 @@ test('an abort signal ends a sleep and cancels its timer, even if it was already
   assert.equal(timers.size, 0);
 });
 
-test('withTimeout settles like work that finishes in time, and leaves no timer', async () => {
+test('withTimeout propagates the outcome of a promise that settles in time, and clears its timer', async () => {
   const { clock, timers } = manualClock();
   assert.equal(await withTimeout(clock, 1000, Promise.resolve(7)), 7);
   await assert.rejects(withTimeout(clock, 1000, Promise.reject(new Error('early'))), /early/);

@@ -21,7 +21,7 @@ function backup(...ranges: Range[]): SavedPartition {
   return { startOffset: 0, endOffset: ranges.at(-1)![1], completeAt: 0, files };
 }
 
-test("a backup and a bucket fill each other's gaps", () => {
+test('joinLogs merges backup and tiered segments into a log without offset gaps', () => {
   const { files, gaps, endOffset } = joinLogs(bucket([0, 10], [20, 30]), backup([0, 5], [5, 25]), 0);
   assert.deepEqual([files.map(({ baseOffset }) => baseOffset), gaps, endOffset], [[0, 5, 20], [], 30]);
 });

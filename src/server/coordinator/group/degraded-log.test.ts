@@ -310,7 +310,7 @@ for (const [kind, leaderEpoch, expected] of [
   ['new topic that has had elections does not get', 4, -1],
   ['new topic does not get', 0, -1],
 ] as const) {
-  it(`a ${kind} the offsets without a topic id that were loaded while it was missing`, async () => {
+  it(`a ${kind} offsets committed without a topic ID, after a coordinator reload while the topic was missing`, async () => {
     const broker = await Broker.start();
     await broker.commit(100, 'g', ZERO_UUID);
     broker.image = applyRecords(broker.image, [DELETE], broker.image.offset + 1, 0).image;

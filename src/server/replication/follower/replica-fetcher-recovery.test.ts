@@ -56,7 +56,7 @@ describe('a partition error', () => {
     await follower.expectAfter(50, ['incremental 1@0', 'incremental 0@0']);
   });
 
-  it('is retried at the earliest backoff if all partitions have failed', async () => {
+  it('is retried when the first backoff expires if all partitions are backing off', async () => {
     const follower = await fetching({}, {});
     await follower.respond({ 0: NOT_LEADER });
     await follower.advance(20);

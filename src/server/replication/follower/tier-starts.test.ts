@@ -99,7 +99,7 @@ for (const [change, apply, offset = 20] of [
   ['the log has moved to another directory', (partition, follower) => partition.replaceLog(follower.log(0, '/b'))],
   ['the log already reaches the offset', () => undefined, 1],
 ] as const) {
-  it(`keeps the records and asks for a retry if ${change}`, async () => {
+  it(`starting a follower from tiered storage fails with a retriable error and keeps the local log if ${change}`, async () => {
     const follower = new TieredFollower();
     const { partition } = await follower.add({ epochs: [1] });
     const { log } = partition;

@@ -251,7 +251,7 @@ describe('a stuck disk', () => {
 });
 
 describe('the connection', () => {
-  it('reports every 250 ms that a slow push is still arriving, counting from the start of that push', async () => {
+  it('sends a busy reply every 250 ms while a replication frame is incomplete, and restarts the interval for each frame', async () => {
     const { follower } = await streaming({});
     const bytes = Buffer.concat([push(0), push(1)]);
     let at = 0;

@@ -266,7 +266,7 @@ describe('a producer snapshot from which recovery resumes', () => {
   const flush = (log: Log) => Log.partsOf(log).durability.flushWithSnapshot();
   const toRescan = (log: Log) => Log.partsOf(log).durability.resumeSnapshots.bytesToRescan / BATCH_BYTES;
 
-  test("is written after the indexes are fsynced, and only the previous snapshot and the segment's first are kept with it", async () => {
+  test("is written by a flush that fsyncs the indexes, and replaces older snapshots except the previous one and the one at the segment's base offset", async () => {
     const fixture = filledLog(5);
     const { log } = fixture;
     for (const [unscanned, offsets] of [

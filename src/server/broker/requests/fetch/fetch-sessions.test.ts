@@ -233,7 +233,7 @@ describe('fetch sessions', () => {
     assert.deepEqual(first.topics, []);
   });
 
-  it('complete a fetch that waits for the disk when the next request arrives, and lose nothing', async () => {
+  it('complete a fetch blocked on disk when a newer fetch arrives, and return its records in the newer one', async () => {
     const { a, open } = setUp();
     const next = open(at('a'));
     a.set({ records: RECORDS });
