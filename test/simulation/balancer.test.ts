@@ -6,7 +6,7 @@ import { allOrThrow } from '../../src/client/admin/outcome.ts';
 import { ProducerCore } from '../../src/client/producer/producer-core.ts';
 import { forEachSeed, isThorough } from '../../src/common/base/random-tests.test-support.ts';
 import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
-import { recordedCopies, runningCopies } from '../../src/server/metadata/balancer-copies.ts';
+import { recordedReassignments, runningCopies } from '../../src/server/metadata/balancer-reassignments.ts';
 import type { Replicas } from '../../src/server/replication/replicas.ts';
 import { rejectAppend } from '../../src/server/storage/log/prepare-append.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
@@ -112,7 +112,7 @@ for (const layout of LAYOUTS.slice(0, isThorough ? 2 : 1)) {
       );
       await configure({ 'sluice.balancer.enable': 'false' });
       run.startNode(first!);
-      await run.expectSoon('no copy is recorded', () => recordedCopies(image()) === '');
+      await run.expectSoon('no copy is recorded', () => recordedReassignments(image()) === '');
     }));
 }
 
@@ -145,7 +145,7 @@ test("a preview moves nothing, a reassignment is throttled, and an operator's se
 
     const second = await nextCopy();
     await configure({ 'sluice.balancer.enable': 'false' });
-    await run.expectSoon('no copy is recorded', () => recordedCopies(image()) === '');
+    await run.expectSoon('no copy is recorded', () => recordedReassignments(image()) === '');
     assert.ok(!bulk()[second.partition]!.replicas.includes(second.to));
     const configs = [...image().configs.values()]
       .flatMap((values) => [...values])
@@ -176,7 +176,7 @@ test('a stalled reassignment is cancelled, and the other partitions are repaired
     await run.expectSoon('another broker takes it', () => bulk()[0]!.isr.includes(5));
     await configure({ 'sluice.balancer.enable': 'false' });
     run.startNode(world.brokers[2]!);
-    await run.expectSoon('no copy is recorded', () => recordedCopies(image()) === '');
+    await run.expectSoon('no copy is recorded', () => recordedReassignments(image()) === '');
   }));
 
 test('an aggressive balancer loses no acknowledged record under random faults', async () => {

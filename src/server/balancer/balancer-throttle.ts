@@ -1,7 +1,11 @@
 /** Throttles the replicas that this broker copies for the balancer, independently of Kafka's replication throttles. */
 import type { BrokerId, TopicPartition } from '../../common/base/units.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { type BalancerCopy, COPIES_OPTION, parseCopies } from '../metadata/balancer-copies.ts';
+import {
+  type BalancerReassignment,
+  parseReassignments,
+  REASSIGNMENTS_OPTION,
+} from '../metadata/balancer-reassignments.ts';
 import type { ReplicationThrottle } from '../replication/throttle.ts';
 
 /**
@@ -12,11 +16,14 @@ export function balancerThrottle(
   config: () => BrokerConfig,
   createThrottle: (bytesPerSecond: () => number) => ReplicationThrottle,
 ): (partition: TopicPartition) => ReplicationThrottle | undefined {
-  let parsed: { readonly source: BrokerConfig; readonly copies: readonly BalancerCopy[] } | undefined;
-  const copies = (): readonly BalancerCopy[] => {
+  let parsed: { readonly source: BrokerConfig; readonly copies: readonly BalancerReassignment[] } | undefined;
+  const copies = (): readonly BalancerReassignment[] => {
     const source = config();
     if (parsed?.source !== source) {
-      parsed = { source, copies: parseCopies(source.get(COPIES_OPTION)).filter(({ to }) => to === brokerId) };
+      parsed = {
+        source,
+        copies: parseReassignments(source.get(REASSIGNMENTS_OPTION)).filter(({ to }) => to === brokerId),
+      };
     }
     return parsed.copies;
   };

@@ -10,7 +10,12 @@ import { type BalancerReport, type DiskLoad, sluiceQuery } from '../../common/pr
 import { ErrorCode, errorName } from '../../common/protocol/error-codes.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Nodes } from '../connections/nodes/node-client.ts';
-import { balancerId, formatCopy, recordedCopies, runningCopies } from '../metadata/balancer-copies.ts';
+import {
+  balancerId,
+  formatReassignment,
+  recordedReassignments,
+  runningCopies,
+} from '../metadata/balancer-reassignments.ts';
 import { isActiveBroker, type MetadataImage } from '../metadata/image.ts';
 import { failureOf, type Problem, type ProblemKind } from '../system/problem.ts';
 import { TurnBudget } from '../system/scheduling/turn-budget.ts';
@@ -21,7 +26,7 @@ import { nextMoves, reasonToCancel } from './next-moves.ts';
 import { type Plan, planSteps } from './plan.ts';
 import { reportedBrokers, reportedMoves } from './report.ts';
 import { type BalancerSettings, balancerSettings } from './settings.ts';
-import { StalledCopies } from './stalled-copies.ts';
+import { StalledReassignments } from './stalled-reassignments.ts';
 
 export interface BalancerDependencies {
   readonly clock: Clock;
@@ -49,7 +54,7 @@ interface Action extends Pick<Move, 'from' | 'to' | 'reason'> {
 /** The in-memory state that a broker keeps while it runs the balancer. */
 interface Term {
   readonly meter: LoadMeter;
-  readonly stalled: StalledCopies;
+  readonly stalled: StalledReassignments;
   /** The last move or cancellation of each partition in its cooldown period, keyed by partition name. */
   readonly moved: Map<string, { atMs: number; readonly move: Move | undefined }>;
   plan?: Plan;
@@ -126,7 +131,7 @@ export class Balancer {
     if (isEnabled) this.#notePresence(image);
     else this.#presence = undefined;
     // A disabled balancer keeps running until it has canceled its reassignments.
-    const hasWork = (isEnabled || recordedCopies(image) !== '') && !this.#isClosed;
+    const hasWork = (isEnabled || recordedReassignments(image) !== '') && !this.#isClosed;
     if (hasWork && balancerId(image) === this.#brokerId) this.#term ??= this.#beginTerm();
     else this.#endTerm();
   }
@@ -213,7 +218,7 @@ export class Balancer {
   #beginTerm(): Term {
     const term: Term = {
       meter: new LoadMeter(),
-      stalled: new StalledCopies(),
+      stalled: new StalledReassignments(),
       moved: new Map(),
       lastRoundMs: -Infinity,
     };
@@ -242,7 +247,7 @@ export class Balancer {
     const { clock, image } = this.#dependencies;
     if (clock.monotonicMs() - term.lastRoundMs >= this.#settings().intervalMs) return true;
     if (term.problem !== undefined) return false;
-    return hasEndedCopies(image()) || this.#cancellations(term).length > 0;
+    return hasEndedReassignments(image()) || this.#cancellations(term).length > 0;
   }
 
   async #runRound(term: Term): Promise<void> {
@@ -258,7 +263,8 @@ export class Balancer {
     if (this.#term !== term || this.#settings() !== settings || this.#dependencies.image().brokers !== image.brokers)
       return;
     try {
-      if (actions.length > 0 || hasEndedCopies(this.#dependencies.image())) await this.#send(term, actions, image);
+      if (actions.length > 0 || hasEndedReassignments(this.#dependencies.image()))
+        await this.#send(term, actions, image);
       term.problem = undefined;
     } catch (error) {
       if (!(error instanceof SluiceError)) throw error;
@@ -373,6 +379,6 @@ function requestOf(
   };
 }
 
-function hasEndedCopies(image: MetadataImage): boolean {
-  return runningCopies(image).map(formatCopy).join(',') !== recordedCopies(image);
+function hasEndedReassignments(image: MetadataImage): boolean {
+  return runningCopies(image).map(formatReassignment).join(',') !== recordedReassignments(image);
 }

@@ -5,12 +5,12 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { TIER_FEATURE } from '../config/remote-log-topic.ts';
 import { isReassigning } from '../controller/reassignments.ts';
 import { withHost } from '../controller/replica-hosts.ts';
-import { runningCopies } from '../metadata/balancer-copies.ts';
+import { runningCopies } from '../metadata/balancer-reassignments.ts';
 import { isActiveBroker, type MetadataImage, topicConfigsOf } from '../metadata/image.ts';
 import type { BrokerState, ClusterState, PartitionState } from './cluster-model.ts';
 import type { LoadMeter } from './load-meter.ts';
 import type { BalancerSettings } from './settings.ts';
-import type { Stall } from './stalled-copies.ts';
+import type { Stall } from './stalled-reassignments.ts';
 
 export interface Observations {
   readonly image: MetadataImage;

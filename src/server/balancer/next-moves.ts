@@ -1,11 +1,11 @@
 /** Decides which part of a plan starts now, and which running reassignments are canceled. */
 import { directoryOf, isOnlineDirectory } from '../controller/log-directories.ts';
-import type { BalancerCopy } from '../metadata/balancer-copies.ts';
+import type { BalancerReassignment } from '../metadata/balancer-reassignments.ts';
 import { isActiveBroker, type MetadataImage, NO_LEADER } from '../metadata/image.ts';
 import type { Move } from './cluster-model.ts';
 import type { LoadMeter } from './load-meter.ts';
 import type { BalancerSettings } from './settings.ts';
-import type { StalledCopies } from './stalled-copies.ts';
+import type { StalledReassignments } from './stalled-reassignments.ts';
 
 /** Limited because each leader change briefly pauses the partition's clients. */
 const MAX_LEADER_MOVES_PER_ROUND = 20;
@@ -25,12 +25,12 @@ interface CopyObservations {
   readonly image: MetadataImage;
   readonly settings: BalancerSettings;
   readonly meter: LoadMeter;
-  readonly stalled: StalledCopies;
+  readonly stalled: StalledReassignments;
 }
 
 /** Returns undefined if the reassignment can continue. */
 export function reasonToCancel(
-  copy: BalancerCopy,
+  copy: BalancerReassignment,
   { image, settings, meter, stalled }: CopyObservations,
 ): string | undefined {
   const { topic, partition, to } = copy;

@@ -1,7 +1,7 @@
 /** Formats a plan for the CLI and the console. */
 import { partitionName } from '../../common/base/units.ts';
 import type { BalancerReport } from '../../common/protocol/apis/sluice-query.ts';
-import type { BalancerCopy } from '../metadata/balancer-copies.ts';
+import type { BalancerReassignment } from '../metadata/balancer-reassignments.ts';
 import type { BrokerState, Load, Move } from './cluster-model.ts';
 import type { Plan } from './plan.ts';
 
@@ -21,7 +21,7 @@ export function reportedBrokers({ brokers }: Plan): BalancerReport['brokers'] {
  * for a partition.
  */
 export function reportedMoves(
-  running: readonly BalancerCopy[],
+  running: readonly BalancerReassignment[],
   started: (partition: string) => Move | undefined,
   planned: readonly Move[],
 ): ReportedMove[] {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MOVE_ACTION, type SluiceMoveRequest } from '../../common/protocol/apis/sluice-move.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
-import { recordedCopies } from '../metadata/balancer-copies.ts';
+import { recordedReassignments } from '../metadata/balancer-reassignments.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import { applyRecords } from '../metadata/image-builder.ts';
 import { applyBalancerMoves } from './balancer-moves.ts';
@@ -32,9 +32,9 @@ test('a leadership move also makes the new leader the preferred replica', () => 
 test('a replica move is recorded, and cancelling it restores the replicas and removes the record', () => {
   for (const from of [1, 3]) {
     const copying = send(START, { from }).image;
-    assert.equal(recordedCopies(copying), `orders:0:${from}:4:7`);
+    assert.equal(recordedReassignments(copying), `orders:0:${from}:4:7`);
     const cancelled = send(copying, { action: CANCEL }).image;
-    assert.deepEqual([stateOf(cancelled).replicas, recordedCopies(cancelled)], [[1, 2, 3], '']);
+    assert.deepEqual([stateOf(cancelled).replicas, recordedReassignments(cancelled)], [[1, 2, 3], '']);
   }
 });
 
@@ -46,7 +46,7 @@ test('a manual reassignment that replaces a balancer move is neither cancelled n
   for (const action of [LEAD, COPY, CANCEL]) {
     const { image, refusal } = send(replaced, { action, to: 2 });
     assert.match(refusal!, /being reassigned|has not started/);
-    assert.deepEqual([stateOf(image), recordedCopies(image)], [stateOf(replaced), '']);
+    assert.deepEqual([stateOf(image), recordedReassignments(image)], [stateOf(replaced), '']);
   }
 });
 

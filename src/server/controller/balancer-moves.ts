@@ -12,13 +12,13 @@ import {
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import {
-  type BalancerCopy,
+  type BalancerReassignment,
   balancerId,
-  COPIES_OPTION,
-  formatCopy,
-  recordedCopies,
+  formatReassignment,
+  REASSIGNMENTS_OPTION,
+  recordedReassignments,
   runningCopies,
-} from '../metadata/balancer-copies.ts';
+} from '../metadata/balancer-reassignments.ts';
 import {
   isActiveBroker,
   type MetadataImage,
@@ -73,7 +73,7 @@ function checkRequest(image: MetadataImage, { brokerId, brokerEpoch, moves }: Sl
 class Changes {
   readonly #image: MetadataImage;
   readonly #config: BrokerConfig;
-  readonly #copies: Set<BalancerCopy>;
+  readonly #copies: Set<BalancerReassignment>;
   readonly #records = new Map<PartitionImage, MetadataRecord>();
   readonly #granted = new Map<BrokerId, number>();
 
@@ -85,9 +85,14 @@ class Changes {
 
   /** The list of running copies comes first, so that a broker knows a replica's throttle before it starts fetching. */
   records(): MetadataRecord[] {
-    const value = [...this.#copies].map(formatCopy).join(',');
-    const option = { resourceType: RESOURCE_TYPE.BROKER, resourceName: '', name: COPIES_OPTION, value: value || null };
-    const list = value === recordedCopies(this.#image) ? [] : [newRecord('config', option)];
+    const value = [...this.#copies].map(formatReassignment).join(',');
+    const option = {
+      resourceType: RESOURCE_TYPE.BROKER,
+      resourceName: '',
+      name: REASSIGNMENTS_OPTION,
+      value: value || null,
+    };
+    const list = value === recordedReassignments(this.#image) ? [] : [newRecord('config', option)];
     return [...list, ...this.#records.values()];
   }
 

@@ -47,13 +47,16 @@ export async function ongoingBeside(cluster: Cluster, admin: Admin, isBalancerOn
   for (let attempt = 1; ; attempt++) {
     const all = await admin.ongoingReassignments();
     const balancer = isBalancerOn && all.length > 0 ? await enabledBalancer(cluster) : undefined;
-    const ofOperators = all.filter((each) => balancer === undefined || !isBalancerCopy(each, balancer));
+    const ofOperators = all.filter((each) => balancer === undefined || !isBalancerReassignment(each, balancer));
     // Retry, because a balancer reassignment can start or finish between the two responses.
     if (balancer === undefined || ofOperators.length === 0 || attempt === MAX_ATTEMPTS) return { all, ofOperators };
   }
 }
 
-function isBalancerCopy({ topic, partition, adding, removing }: Reassignment, { moves }: BalancerReport): boolean {
+function isBalancerReassignment(
+  { topic, partition, adding, removing }: Reassignment,
+  { moves }: BalancerReport,
+): boolean {
   const move = moves.find((each) => each.running && each.topic === topic && each.partition === partition);
   return move !== undefined && adding.join() === String(move.to) && removing.join() === String(move.from);
 }
@@ -62,7 +65,7 @@ function isBalancerCopy({ topic, partition, adding, removing }: Reassignment, { 
  * Restores the original replica lists. A partition has an extra replica during a reassignment, which a plan must not
  * mistake for its replication factor.
  */
-export function beforeCopies(state: ClusterState, copies: readonly Reassignment[]): ClusterState {
+export function beforeReassignments(state: ClusterState, copies: readonly Reassignment[]): ClusterState {
   const originals = new Map(
     copies.map(({ topic, partition, replicas, adding }) => [
       partitionName(topic, partition),

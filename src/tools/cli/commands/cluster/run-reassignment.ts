@@ -30,7 +30,7 @@ import { byteCount } from '../../input/arguments.ts';
 import { printOutcomes, reportFailures } from '../../output/outcomes.ts';
 import { dryRunMessage, planMessage, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
-import { beforeCopies, checkExcluded, enabledBalancer, ongoingBeside } from './beside-balancer.ts';
+import { beforeReassignments, checkExcluded, enabledBalancer, ongoingBeside } from './beside-balancer.ts';
 import { watchReassignments } from './watch-reassignments.ts';
 
 export interface ReassignmentOptions extends ClientOptions {
@@ -68,7 +68,7 @@ export async function runReassignment(
     return await watch(ongoing);
   }
   let state = await readClusterState(admin);
-  if (balancer !== undefined) state = beforeCopies(state, [...all, ...(await admin.ongoingReassignments())]);
+  if (balancer !== undefined) state = beforeReassignments(state, [...all, ...(await admin.ongoingReassignments())]);
   if (drainedId !== undefined && !isKnownBroker(state, drainedId)) {
     throw new SluiceError('BROKER_NOT_AVAILABLE', `there is no broker ${drainedId}`);
   }

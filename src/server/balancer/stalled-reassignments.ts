@@ -3,7 +3,7 @@
  * again.
  */
 import { type BrokerId, partitionName } from '../../common/base/units.ts';
-import { type BalancerCopy, formatCopy } from '../metadata/balancer-copies.ts';
+import { type BalancerReassignment, formatReassignment } from '../metadata/balancer-reassignments.ts';
 import type { LoadMeter } from './load-meter.ts';
 import type { BalancerSettings } from './settings.ts';
 
@@ -20,7 +20,7 @@ export interface Stall {
 const RETRY_AFTER = 3;
 const FORGET_AFTER = 100;
 
-export class StalledCopies {
+export class StalledReassignments {
   #sizes = new Map<string, { readonly bytes: number | undefined; readonly sinceMs: number }>();
   readonly #stalls = new Map<string, Omit<Stall, 'isRecent'> & { readonly atMs: number }>();
   #measuredMs = 0;
@@ -30,7 +30,12 @@ export class StalledCopies {
    * Must be called after each measurement. A shrinking size also counts as progress, because retention runs during a
    * reassignment.
    */
-  observe(running: readonly BalancerCopy[], meter: LoadMeter, nowMs: number, { stallMs }: BalancerSettings): void {
+  observe(
+    running: readonly BalancerReassignment[],
+    meter: LoadMeter,
+    nowMs: number,
+    { stallMs }: BalancerSettings,
+  ): void {
     const before = this.#sizes;
     this.#sizes = new Map();
     this.#measuredMs = nowMs;
@@ -38,16 +43,19 @@ export class StalledCopies {
     for (const copy of running) {
       const { topic, partition, to } = copy;
       const name = partitionName(topic, partition);
-      const last = before.get(formatCopy(copy));
+      const last = before.get(formatReassignment(copy));
       const bytes = meter.brokers.get(to)?.replicas.get(name)?.bytes ?? last?.bytes;
-      this.#sizes.set(formatCopy(copy), last !== undefined && last.bytes === bytes ? last : { bytes, sinceMs: nowMs });
+      this.#sizes.set(
+        formatReassignment(copy),
+        last !== undefined && last.bytes === bytes ? last : { bytes, sinceMs: nowMs },
+      );
       if (this.has(copy)) this.#stalls.set(`${name} ${to}`, { topic, name, to, atMs: nowMs });
     }
     for (const [key, { atMs }] of this.#stalls) if (nowMs - atMs > FORGET_AFTER * stallMs) this.#stalls.delete(key);
   }
 
-  has(copy: BalancerCopy): boolean {
-    return this.#measuredMs - (this.#sizes.get(formatCopy(copy))?.sinceMs ?? Infinity) >= this.#stallMs;
+  has(copy: BalancerReassignment): boolean {
+    return this.#measuredMs - (this.#sizes.get(formatReassignment(copy))?.sinceMs ?? Infinity) >= this.#stallMs;
   }
 
   all(): Stall[] {

@@ -7,21 +7,21 @@
 import type { BrokerId, TopicPartition } from '../../common/base/units.ts';
 import { configsOf, isActiveBroker, type MetadataImage, RESOURCE_TYPE } from './image.ts';
 
-export const COPIES_OPTION = 'sluice.balancer.running.copies';
+export const REASSIGNMENTS_OPTION = 'sluice.balancer.running.copies';
 
-export interface BalancerCopy extends TopicPartition {
+export interface BalancerReassignment extends TopicPartition {
   readonly from: BrokerId;
   readonly to: BrokerId;
   /** The partition's write throughput when the copy started. The copy must be faster, or it never catches up. */
   readonly bytesInPerSecond: number;
 }
 
-export function formatCopy({ topic, partition, from, to, bytesInPerSecond }: BalancerCopy): string {
+export function formatReassignment({ topic, partition, from, to, bytesInPerSecond }: BalancerReassignment): string {
   return [topic, partition, from, to, bytesInPerSecond].join(':');
 }
 
 /** Skips malformed entries, because an operator can write the option, too. */
-export function parseCopies(entries: readonly string[]): BalancerCopy[] {
+export function parseReassignments(entries: readonly string[]): BalancerReassignment[] {
   return entries.flatMap((entry) => {
     const match = /^([^:]+):(\d{1,10}):(\d{1,10}):(\d{1,10}):(\d{1,15})$/.exec(entry);
     if (match === null) return [];
@@ -31,13 +31,13 @@ export function parseCopies(entries: readonly string[]): BalancerCopy[] {
 }
 
 /** The value of the option; empty if it is not set. */
-export function recordedCopies(image: MetadataImage): string {
-  return configsOf(image, RESOURCE_TYPE.BROKER, '').get(COPIES_OPTION) ?? '';
+export function recordedReassignments(image: MetadataImage): string {
+  return configsOf(image, RESOURCE_TYPE.BROKER, '').get(REASSIGNMENTS_OPTION) ?? '';
 }
 
 /** The balancer's recorded reassignments that have not finished, and that no operator has cancelled or replaced. */
-export function runningCopies(image: MetadataImage): BalancerCopy[] {
-  return parseCopies(recordedCopies(image).split(',')).filter(({ topic, partition, from, to }) => {
+export function runningCopies(image: MetadataImage): BalancerReassignment[] {
+  return parseReassignments(recordedReassignments(image).split(',')).filter(({ topic, partition, from, to }) => {
     const state = image.topics.byName.get(topic)?.partitions[partition];
     return state?.addingReplicas.join() === String(to) && state.removingReplicas.join() === String(from);
   });
