@@ -389,7 +389,7 @@ test('a member that the coordinator repeatedly reports as unknown backs off befo
   fixture.logs.append('orders', 0, ['a']);
   let isAvailable = false;
   // A coordinator that cannot write the new group assigns member ids and forgets them.
-  fixture.group.refuseJoin = (memberId) => !isAvailable && memberId !== '';
+  fixture.group.rejectJoin = (memberId) => !isAvailable && memberId !== '';
   const reading = fixture.member();
   const record = reading.next();
   await fixture.brokers.pass(5000);

@@ -191,7 +191,7 @@ export class OffsetManager {
     this.counters.commits++;
     this.counters.commitMs += clock.monotonicMs() - sentMs;
     if (code !== ErrorCode.NONE) {
-      this.#membership?.commitRefused(code, identity);
+      this.#membership?.commitRejected(code, identity);
       const about = `committing offsets of group ${link.key}`;
       if (code === ErrorCode.UNKNOWN_TOPIC_ID) {
         refreshTopics(this.#cluster, offsets);

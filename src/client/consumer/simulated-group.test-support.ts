@@ -206,12 +206,12 @@ export class SimulatedGroup {
   /** If it is set, joins wait for it. */
   joinHeld: Promise<void> | undefined;
   /** Whether a join with this member id fails with UNKNOWN_MEMBER_ID. */
-  refuseJoin: (memberId: string) => boolean = () => false;
+  rejectJoin: (memberId: string) => boolean = () => false;
 
   #serveClassic(brokers: SimulatedBrokers): void {
     brokers.serve(joinGroup, async ({ memberId, protocols }) => {
       await this.joinHeld;
-      if (this.refuseJoin(memberId)) {
+      if (this.rejectJoin(memberId)) {
         const rejected = { errorCode: ErrorCode.UNKNOWN_MEMBER_ID, memberId };
         return { ...rejected, leader: '', members: [], protocolName: null };
       }

@@ -9,7 +9,7 @@ import { findBrokerOption, isBrokerOption, listenerValueProblem } from './broker
 import { brokerRuleViolations } from './broker-rules.ts';
 import { clientMetricsProblem } from './client-metrics-config.ts';
 import { liveReferenceProblem } from './config-providers.ts';
-import { refusalOf } from './effect.ts';
+import { rejectionOf } from './effect.ts';
 import { validateGroupConfigs } from './group-config.ts';
 import { shownValue } from './hidden-values.ts';
 import { explainUnknownOption } from './hints.ts';
@@ -213,7 +213,7 @@ function brokerProblem(
     const parsed = parseValue(option, value);
     if (!parsed.ok) return rejected('INVALID_REQUEST', `${name}=${shown}: invalid value; allowed: ${parsed.allowed}`);
     const rejection =
-      refusalOf(option.effect, value) ?? listenerValueProblem(name) ?? liveReferenceProblem(name, value);
+      rejectionOf(option.effect, value) ?? listenerValueProblem(name) ?? liveReferenceProblem(name, value);
     if (rejection !== undefined) return rejected('INVALID_REQUEST', `${name}=${shown}: ${rejection}`);
   }
   return ruleProblem(target, next);

@@ -47,7 +47,7 @@ export function refused(spec: {
 }
 
 /** Returns why a value is rejected and what to do, or undefined. The text follows `name=value: ` in a message. */
-export function refusalOf(effect: Effect, text: string): string | undefined {
+export function rejectionOf(effect: Effect, text: string): string | undefined {
   if (effect.kind !== 'refused') return undefined;
   const value = text.trim().toLowerCase();
   if (effect.accepted.some((accepted) => accepted.toLowerCase() === value)) return undefined;

@@ -7,7 +7,7 @@ import { type BrokerConfig, createBrokerConfig, type GivenValue } from './broker
 import { canonicalOptionName, findBrokerOption, ignoredOptionReason, listenerValueProblem } from './broker-options.ts';
 import { brokerRuleViolations } from './broker-rules.ts';
 import { ConfigProviders, hasReference, isProviderSetting } from './config-providers.ts';
-import { refusalOf } from './effect.ts';
+import { rejectionOf } from './effect.ts';
 import { optionForVariable } from './environment.ts';
 import { markRestsOfSecrets, shownValue } from './hidden-values.ts';
 import { explainMistakenTierOption, explainUnknownOption } from './hints.ts';
@@ -139,7 +139,7 @@ export function optionProblem(
   const shown = shownValue(name, written);
   const parsed = parseValue(option, value.text);
   if (!parsed.ok) return `${name}=${shown}: invalid value; allowed: ${parsed.allowed} (${value.origin})`;
-  const rejection = refusalOf(option.effect, value.text) ?? listenerValueProblem(name);
+  const rejection = rejectionOf(option.effect, value.text) ?? listenerValueProblem(name);
   return rejection === undefined ? undefined : `${name}=${shown}: ${rejection} (${value.origin})`;
 }
 

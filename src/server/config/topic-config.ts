@@ -5,7 +5,7 @@ import { QUEUE_CONFIG, takesDeadLetters } from '../../common/config-names/queues
 import { ATTACHMENT_CONFIG, attachedTopicProblem } from './attachment.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import type { BrokerOptionName } from './broker-options.ts';
-import { refusalOf } from './effect.ts';
+import { rejectionOf } from './effect.ts';
 import { unknownTopicOptionError } from './hints.ts';
 import { canonicalText, numberText, type Option, type OptionValue, parseValue } from './option.ts';
 import { isTieredStorageEnabled, localRetentionProblem } from './tiered-storage.ts';
@@ -81,7 +81,7 @@ export function validateTopicConfig(name: string, value: string): string | undef
   if (option === undefined) return unknownTopicOptionError(name);
   const parsed = parseValue(option, value);
   if (!parsed.ok) return `${name}=${value}: invalid value; allowed: ${parsed.allowed}`;
-  const rejection = refusalOf(option.effect, value);
+  const rejection = rejectionOf(option.effect, value);
   return rejection === undefined ? undefined : `${name}=${value}: ${rejection}`;
 }
 

@@ -110,7 +110,7 @@ export class ClassicMember implements GroupMembership {
     return this.#confirmation;
   }
 
-  commitRefused(code: number, { memberId, epoch }: MemberIdentity): void {
+  commitRejected(code: number, { memberId, epoch }: MemberIdentity): void {
     if (this.#isCurrent(memberId, epoch)) this.#react(commitReaction(code), code);
   }
 

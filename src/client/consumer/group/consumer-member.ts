@@ -114,7 +114,7 @@ export class ConsumerMember implements GroupMembership {
   }
 
   /** Only heartbeats change the member epoch. */
-  commitRefused(code: number): void {
+  commitRejected(code: number): void {
     if (commitReaction(code) !== 'none') this.#heartbeatNow();
   }
 

@@ -44,7 +44,7 @@ export interface GroupMembership {
    * Called with the error code of a failed commit by `identity`, because the error may mean that the member has been
    * removed.
    */
-  commitRefused(code: number, identity: MemberIdentity): void;
+  commitRejected(code: number, identity: MemberIdentity): void;
   /** Leaves the group until `resume`, because the program has exceeded `maxPollIntervalMs`. */
   suspend(): Promise<void>;
   /** Joins the group again. */

@@ -2,7 +2,7 @@
 import type { JSONWebKeySet, JWTPayload } from 'jose';
 import { type Clock, unmovedClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { TokenRefused, type TokenVerifier } from '../sasl/oauthbearer.ts';
+import { TokenRejected, type TokenVerifier } from '../sasl/oauthbearer.ts';
 import { type Claims, parseToken, scopesOf, shownUser } from './json-web-token.ts';
 import { outsideValidity } from './token-times.ts';
 
@@ -31,9 +31,9 @@ export function signedTokenVerifier(
 ): TokenVerifier {
   return async (text) => {
     const token = parseToken(text);
-    if (token === undefined) throw new TokenRefused('it is not a JSON web token');
+    if (token === undefined) throw new TokenRejected('it is not a JSON web token');
     const shown = shownUser(token.claims, rules.userClaim);
-    if (!token.isSigned || token.header['alg'] === 'none') throw new TokenRefused('the token is not signed', shown);
+    if (!token.isSigned || token.header['alg'] === 'none') throw new TokenRejected('the token is not signed', shown);
     const nowMs = unmovedClock(clock).wallMs();
     try {
       const claims = await verify(text, await source.keys(), rules, nowMs).catch(async (error: unknown) => {
@@ -43,13 +43,13 @@ export function signedTokenVerifier(
       });
       return { user: userOf(claims, rules), expiresAtMs: Math.floor(claims.exp! * 1000) };
     } catch (error) {
-      if (error instanceof TokenRefused) throw error;
+      if (error instanceof TokenRejected) throw error;
       const { claim = '', reason } = error as { readonly claim?: string; readonly reason?: string };
       const seconds = token.claims[claim];
       if ((claim === 'exp' || claim === 'nbf') && reason === 'check_failed' && typeof seconds === 'number') {
-        throw new TokenRefused(outsideValidity(claim, seconds, nowMs), { ...shown, isForClient: true });
+        throw new TokenRejected(outsideValidity(claim, seconds, nowMs), { ...shown, isForClient: true });
       }
-      throw new TokenRefused(reasonOf(error, token.header), shown);
+      throw new TokenRejected(reasonOf(error, token.header), shown);
     }
   };
 }
@@ -69,8 +69,8 @@ async function verify(text: string, keys: JSONWebKeySet, rules: TokenRules, nowM
 
 function userOf(claims: Claims, { userClaim, scopeClaim }: TokenRules): string {
   const user = claims[userClaim];
-  if (typeof user !== 'string' || user.trim() === '') throw new TokenRefused(`the token has no ${userClaim} claim`);
-  if (scopesOf(claims[scopeClaim]) === undefined) throw new TokenRefused(`the ${scopeClaim} claim is invalid`);
+  if (typeof user !== 'string' || user.trim() === '') throw new TokenRejected(`the token has no ${userClaim} claim`);
+  if (scopesOf(claims[scopeClaim]) === undefined) throw new TokenRejected(`the ${scopeClaim} claim is invalid`);
   return user.trim();
 }
 

@@ -3,7 +3,7 @@
  * for verifying signed tokens. For testing only.
  */
 import { type Clock, unmovedClock } from '../../base/clock.ts';
-import { type BearerToken, type RefusalDetails, TokenRefused, type TokenVerifier } from '../sasl/oauthbearer.ts';
+import { type BearerToken, type RejectionDetails, TokenRejected, type TokenVerifier } from '../sasl/oauthbearer.ts';
 import { parseToken, scopesOf, shownUser } from './json-web-token.ts';
 import { outsideValidity } from './token-times.ts';
 
@@ -20,11 +20,11 @@ export function unsecuredTokenVerifier(options: JaasOptions, { clock }: Dependen
   const requiredScopes = scopesOf(option('RequiredScope', ''))!;
   return async (text) => {
     const token = parseToken(text);
-    if (token === undefined) throw new TokenRefused('it is not a JSON web token');
+    if (token === undefined) throw new TokenRejected('it is not a JSON web token');
     const { header, claims, isSigned } = token;
     const shown = shownUser(claims, userClaim);
-    const reject = (reason: string, details: RefusalDetails = {}): never => {
-      throw new TokenRefused(reason, { ...shown, ...details });
+    const reject = (reason: string, details: RejectionDetails = {}): never => {
+      throw new TokenRejected(reason, { ...shown, ...details });
     };
     if (isSigned || header['alg'] !== 'none') {
       reject('the token is signed, but the broker has no keys: sasl.oauthbearer.jwks.endpoint.url is not set');

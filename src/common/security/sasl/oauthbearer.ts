@@ -15,10 +15,10 @@ export interface VerifiedToken {
   readonly expiresAtMs: number;
 }
 
-/** Rejects with TokenRefused. */
+/** Rejects with TokenRejected. */
 export type TokenVerifier = (token: string) => Promise<VerifiedToken>;
 
-export interface RefusalDetails {
+export interface RejectionDetails {
   /** The user named in the token. */
   readonly user?: string;
   /** The scope that the token lacks. */
@@ -28,11 +28,11 @@ export interface RefusalDetails {
 }
 
 /** The message gives the reason for the broker log. It never contains the token. */
-export class TokenRefused extends Error {
-  override readonly name = 'TokenRefused';
-  readonly details: RefusalDetails;
+export class TokenRejected extends Error {
+  override readonly name = 'TokenRejected';
+  readonly details: RejectionDetails;
 
-  constructor(message: string, details: RefusalDetails = {}) {
+  constructor(message: string, details: RejectionDetails = {}) {
     super(message);
     this.details = details;
   }
@@ -67,7 +67,7 @@ export class OAuthBearerServer implements ServerExchange {
       }
       return { response: Buffer.alloc(0), principal: userPrincipal(user), expiresAtMs };
     } catch (error) {
-      if (!(error instanceof TokenRefused)) throw error;
+      if (!(error instanceof TokenRejected)) throw error;
       const { user, missingScope: scope, isForClient = false } = error.details;
       const status = JSON.stringify({
         status: scope === undefined ? 'invalid_token' : 'insufficient_scope',

@@ -3,7 +3,7 @@ import { type Clock, unmovedClock } from '../../../common/base/clock.ts';
 import { tokenHmac } from '../../../common/security/delegation-token.ts';
 import { type Principal, parsePrincipal, userPrincipal } from '../../../common/security/principal.ts';
 import { isSameSecret, SaslFailure } from '../../../common/security/sasl/exchange.ts';
-import { TokenRefused } from '../../../common/security/sasl/oauthbearer.ts';
+import { TokenRejected } from '../../../common/security/sasl/oauthbearer.ts';
 import {
   isScramMechanism,
   MIN_ITERATIONS,
@@ -71,7 +71,7 @@ export class HttpCredentials {
       const untilMs = clock.monotonicMs() + Math.min(MAX_TOKEN_TRUST_MS, expiresAtMs - unmovedClock(clock).wallMs());
       return { principal: userPrincipal(user), isCurrent: () => clock.monotonicMs() < untilMs };
     } catch (error) {
-      if (!(error instanceof TokenRefused)) throw error;
+      if (!(error instanceof TokenRejected)) throw error;
       throw new SaslFailure('The token is invalid or has expired.', error.details.user, error.message);
     }
   }

@@ -9,7 +9,7 @@ import type { ClusterState } from '../../../../client/public/admin/cluster-state
 import type { CountedPartition } from '../../../../client/queue/admin/queue-counts.ts';
 import { type BrokerId, partitionName } from '../../../../common/base/units.ts';
 import { findBrokerOption, ignoredOptionReason } from '../../../../server/config/broker-options.ts';
-import { refusalOf } from '../../../../server/config/effect.ts';
+import { rejectionOf } from '../../../../server/config/effect.ts';
 import { explainUnknownTopicOption } from '../../../../server/config/hints.ts';
 import { optionProblem } from '../../../../server/config/load-broker-config.ts';
 import { findTopicOption } from '../../../../server/config/topic-options.ts';
@@ -139,7 +139,7 @@ export async function checkTopicConfigs(admin: Admin, topics: readonly string[],
 function topicConfigProblem(name: string, value: string): string | undefined {
   const option = findTopicOption(name);
   if (option === undefined) return `${name}=${value}: ${explainUnknownTopicOption(name)}`;
-  const rejection = refusalOf(option.effect, value);
+  const rejection = rejectionOf(option.effect, value);
   return rejection === undefined ? undefined : `${name}=${value}: ${rejection}`;
 }
 
