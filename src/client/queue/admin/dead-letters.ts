@@ -92,13 +92,13 @@ interface ProgressSettings {
 }
 
 /** Receives the full record of every dead letter that is read, including those beyond the limit. */
-type LetterListener = (letter: ListedDeadLetter, record: RecordView) => void;
+type DeadLetterListener = (letter: ListedDeadLetter, record: RecordView) => void;
 
 export function listDeadLetters(
   cluster: Cluster,
   group: string,
   settings: ListDeadLettersSettings & ProgressSettings = {},
-  onLetter?: LetterListener,
+  onLetter?: DeadLetterListener,
 ): Promise<DeadLetterList> {
   const { limit = DEFAULT_LIMIT, all = false, signal } = settings;
   const list = async (): Promise<DeadLetterList> => {
@@ -142,13 +142,13 @@ async function withKnownIds(cluster: Cluster, group: string, letters: ListedDead
   return letters;
 }
 
-export interface FoundLetter {
+export interface FoundDeadLetter {
   readonly letter: ListedDeadLetter;
   readonly value: Buffer | null;
   readonly headers: readonly RecordHeader[];
 }
 
-export interface WantedLetters {
+export interface WantedDeadLetters {
   /** The IDs of the jobs to find. */
   readonly ids: readonly string[];
   /** Filters the dead letters that match `ids`. Default: no filter. */
@@ -164,16 +164,16 @@ export interface WantedLetters {
 export async function findDeadLetters(
   cluster: Cluster,
   group: string,
-  { ids, where, topic: named }: WantedLetters,
-): Promise<Map<string, FoundLetter>> {
+  { ids, where, topic: named }: WantedDeadLetters,
+): Promise<Map<string, FoundDeadLetter>> {
   const topic = named ?? (await deadLetterTopicOf(cluster, group, undefined));
   const { results, unavailable } = await extentsOf(cluster, group, topic);
   if (unavailable.length > 0) throw incompleteResult(unavailable);
   const wanted = new Set(ids);
-  const found = new Map<string, FoundLetter>();
+  const found = new Map<string, FoundDeadLetter>();
   for (const extent of results) {
     const seen = new Set<string>();
-    const onLetter: LetterListener = (letter, record) => {
+    const onLetter: DeadLetterListener = (letter, record) => {
       const { jobId, timestamp, offset } = letter;
       if (!wanted.has(jobId) || where?.(letter) === false) return;
       seen.add(jobId);
@@ -260,7 +260,7 @@ interface Search {
   readonly group: string;
   readonly limit: number;
   readonly all: boolean;
-  readonly onLetter?: LetterListener | undefined;
+  readonly onLetter?: DeadLetterListener | undefined;
   readonly signal?: AbortSignal;
 }
 

@@ -7,7 +7,7 @@ import {
   listDeadLetters,
   MAX_LISTED_DEAD_LETTERS,
   otherQueuesIn,
-  type WantedLetters,
+  type WantedDeadLetters,
 } from '../../../../client/queue/admin/dead-letters.ts';
 import {
   type DeadLetterPosition,
@@ -157,7 +157,7 @@ async function placesOf(
   ids: readonly string[],
 ): Promise<DeadLetterPosition[]> {
   const jobIds = ids.filter((id) => !PLACE.test(id));
-  const find = async (wanted: readonly string[], where?: WantedLetters['where']) =>
+  const find = async (wanted: readonly string[], where?: WantedDeadLetters['where']) =>
     wanted.length === 0 ? [] : [...(await findDeadLetters(cluster, group, { ids: wanted, topic, where }))];
   // If several dead letters share an ID, prefer one that has not been redriven.
   const unsent = new Map(await find(jobIds, ({ isHandled }) => !isHandled));
