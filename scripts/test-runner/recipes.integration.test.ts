@@ -113,7 +113,7 @@ describe('the test commands in CONTRIBUTING.md', {
     const [feature = '', round = '', , ...untested] = slow;
     assert.deepEqual(untested, []);
     const ofFeature = await start(t, `${feature} --list`).succeeds();
-    assert.match(ofFeature, /^test\/mirrors\/cluster\/way-back\.test\.ts$/m);
+    assert.match(ofFeature, /^test\/mirrors\/cluster\/failback\.test\.ts$/m);
     assert.doesNotMatch(ofFeature, /^test\/(?!mirrors\/)|\/compat\//m);
     assert.match(await start(t, `${round} --list`).succeeds(), /^test\/shop\/short\.test\.ts$/m);
   });

@@ -47,7 +47,7 @@ export function expectedSeconds(path: string): number {
   return DURATIONS[nameOf(path)] ?? NEW_FILE_SECONDS;
 }
 
-/** test/mirrors/cluster/way-back.test.ts has the name `mirrors/cluster/way-back`. */
+/** test/mirrors/cluster/failback.test.ts has the name `mirrors/cluster/failback`. */
 export function nameOf(path: string): string {
   return path.replace(/^test\/(.*)\.test\.ts$/, '$1');
 }

@@ -22,7 +22,7 @@ import { groupsAhead } from '../follow/groups-ahead.ts';
 import { findLeftBehind } from '../follow/left-behind.ts';
 import { selectsTopic } from '../follow/source-topics.ts';
 import { findEmptyGroups } from '../follow/unknown-names.ts';
-import { planWayBack } from '../reverse/way-back.ts';
+import { planFailback } from '../reverse/failback.ts';
 import { notesOfChange, withAdditions } from './additions.ts';
 import { type Call, readCall } from './call-bodies.ts';
 import type { Coordinator } from './coordinator.ts';
@@ -207,7 +207,7 @@ export class Commands {
     const sourceClusterId = await this.#clusterIdOf(draft, login);
     return this.#withJob({ ...draft, sourceClusterId }, login, async (job) => {
       const plan = await following.plan(job);
-      const back = draft.reverse ? await planWayBack(job, wanted) : { tails: [], conflicts: [], notes: [] };
+      const back = draft.reverse ? await planFailback(job, wanted) : { tails: [], conflicts: [], notes: [] };
       const notes = [...plan.notes, ...back.notes, ...(hasSecret(login) ? this.#credentialNotes : [])];
       const conflicts = [...plan.conflicts, ...back.conflicts];
       return { ...plan, sourceClusterId, tails: back.tails, conflicts, notes, leftBehind: await findLeftBehind(job) };

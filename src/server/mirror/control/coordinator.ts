@@ -9,7 +9,7 @@ import { mirrorNames, whyNoMirrors } from '../../metadata/mirrors.ts';
 import { failureOf, type Problem, type ProblemKind } from '../../system/problem.ts';
 import { findLeftBehind } from '../follow/left-behind.ts';
 import type { LocalTopic } from '../parts.ts';
-import { advanceWayBack } from '../reverse/way-back.ts';
+import { advanceFailback } from '../reverse/failback.ts';
 import { continueTopics, runStep } from './cutover.ts';
 import { type Control, type Job, openJob } from './job.ts';
 import { LateCommits } from './late-commits.ts';
@@ -192,7 +192,7 @@ function* tasksOf(run: Run): Generator<Task> {
   yield {
     kind: NOT_FOLLOWING,
     pauseMs: () => (store.topicsOf(mirror).every(isMirroring) ? FOLLOW_MS : RETRY_MS),
-    work: async () => (mayMirror() ? advanceWayBack(job) : []),
+    work: async () => (mayMirror() ? advanceFailback(job) : []),
   };
 }
 

@@ -31,7 +31,7 @@ const POLL_MS = 100;
  * In a reverse mirror, failback handles every selected topic that exists on both clusters, until it reaches the
  * `mirroring` phase.
  */
-export async function planWayBack(job: MirrorJob, { replaceSchemas }: { readonly replaceSchemas?: boolean }) {
+export async function planFailback(job: MirrorJob, { replaceSchemas }: { readonly replaceSchemas?: boolean }) {
   const conflicts: MirrorProblem[] = [];
   const forks = job.mirror.reverse ? await newForks(job, conflicts) : [];
   const cut = forks.filter(({ tails }) => tails.length > 0);
@@ -47,7 +47,7 @@ export async function planWayBack(job: MirrorJob, { replaceSchemas }: { readonly
 }
 
 /** Advances each topic as far as it can currently go. */
-export async function advanceWayBack(job: MirrorJob): Promise<MirrorProblem[]> {
+export async function advanceFailback(job: MirrorJob): Promise<MirrorProblem[]> {
   const problems: MirrorProblem[] = [];
   if (!job.mirror.reverse || job.mirror.isFinished) return problems;
   // Try every step even if one fails, because the last two do not need the source.
