@@ -18,9 +18,9 @@ import { type Point, type PointType, rangeWith } from '../../faults/point.ts';
 import { fetchedRanges, topicName } from '../../faults/record-ranges.ts';
 import { MAX_RECOVERY_MS } from '../../faults/recoveries.ts';
 import { loopbackDelivery } from '../turns.ts';
-import { recordsBefore } from './cut-records.ts';
 import type { LatestStarts } from './latest-starts.ts';
 import type { Stage } from './stage.ts';
+import { recordsBefore } from './truncate-records.ts';
 
 type FetchResponse = Decoded<typeof fetch.response>;
 /** The first offset that is withheld, or Infinity. */
