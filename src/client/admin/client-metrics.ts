@@ -48,9 +48,9 @@ async function askBroker(
   names: readonly string[],
 ): Promise<ClientMetrics[] | undefined> {
   const connection = await cluster.connection(broker);
-  const hasOwnApi = connection.versions.serves(sluiceQuery);
-  if (!hasOwnApi && !connection.versions.serves(listConfigResources)) return undefined;
-  const response = hasOwnApi
+  const hasSluiceApi = connection.versions.serves(sluiceQuery);
+  if (!hasSluiceApi && !connection.versions.serves(listConfigResources)) return undefined;
+  const response = hasSluiceApi
     ? await connection.request(sluiceQuery, { clientMetrics: names })
     : await connection.request(listConfigResources, { resourceTypes: [], clientMetrics: names });
   if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, `broker ${broker}`);
