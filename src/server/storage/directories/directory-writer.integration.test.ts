@@ -331,7 +331,7 @@ test('a process that is suspended during a write does not mistake its disk for a
 
 for (const { kind, directories, bytes } of [
   { kind: 'a writer thread', directories: ['/a', '/b'], bytes: 30_000 },
-  { kind: 'the end of the wake-up', directories: ['/a'], bytes: 10_000 },
+  { kind: 'the end of the I/O batch', directories: ['/a'], bytes: 10_000 },
 ]) {
   test(`records that wait for ${kind} do not consume the reserve of a full disk`, async () => {
     const { manager, pass, simulated, fileSystem } = await setUp(directories);
@@ -339,6 +339,8 @@ for (const { kind, directories, bytes } of [
       manager.move({ topic: 'many', partition }, '/a');
       return manager.getOrCreate({ topic: 'many', partition }, TOPIC_ID, defaultLogConfig);
     });
+    // Only logs that have shared a write are staged in such numbers.
+    for (const log of [...logs, ...logs]) assert.ok(append(log).ok);
     await pass(2000);
     assert.ok(fileSystem.exists(`/a/${RESERVE_FILE}`));
     const { usedBytes } = simulated;
@@ -346,12 +348,12 @@ for (const { kind, directories, bytes } of [
     for (const log of logs) assert.ok(append(log, 'x'.repeat(bytes)).ok);
     await pass(500);
     assert.equal(usedBytes - simulated.usedBytes, 2 ** 20);
-    assert.ok(logs.every((log) => log.nextOffset === 0 && !log.offline));
+    assert.ok(logs.every((log) => log.nextOffset === 2 && !log.offline));
 
     simulated.capacityBytes *= 100;
     for (const log of logs) assert.ok(append(log).ok);
     await pass(500);
-    assert.ok(logs.every((log) => log.endOffset === 1));
+    assert.ok(logs.every((log) => log.endOffset === 3));
   });
 }
 
