@@ -63,11 +63,19 @@ describe('findings in a browser', { skip: skipReason }, () => {
     const common = { topic: 'orders', offset: '0', seconds: 600, cause: 'record', member: 'm-1', isOnlySuspect: false };
     const stuckList = [0, 1, 2].map((partition) => ({ ...common, partition, record: 'key null, value "lamp"' }));
     await page.page.route('**/api/groups/shipping', async (route) => {
-      await route.fulfill({ json: { ...(await (await route.fetch()).json()), isStuck: true, stuckList } });
+      await route.fulfill({
+        json: {
+          ...(await (await route.fetch()).json()),
+          isStuck: true,
+          stuckList,
+          waitingList: [{ ...common, partition: 3 }],
+        },
+      });
     });
     await page.open(served, '/groups/shipping');
-    await page.page.getByRole('alert').getByText('Only skip a record that the consumer log').waitFor();
+    await page.page.getByRole('alert').getByText('A single record can block').waitFor();
     assert.equal(await page.page.getByRole('alert').getByRole('link').count(), 3);
+    await page.page.getByRole('link', { name: 'Offset 0 of orders-3' }).waitFor();
     await page.photograph('stuck-member');
     await page.page.unrouteAll({ behavior: 'ignoreErrors' });
   });
@@ -137,7 +145,7 @@ describe('findings in a browser', { skip: skipReason }, () => {
     const consumer = client.consumer({ groupId: 'audit', topics: ['orders'], autoCommit: false });
     await consumer[Symbol.asyncIterator]().next();
     const describeAudit = () => run('groups', 'describe', 'audit', '--stuck-after', '1ms');
-    assert.match(await describeAudit(), /groups skip/);
+    assert.match(await describeAudit(), /has been stuck/);
     await run('config', 'alter', 'topic', '__consumer_offsets', '--set', 'min.insync.replicas=3');
     const { coordinator } = (await (
       await page.page.request.get(`${served.url}/api/groups/audit`)
@@ -148,7 +156,7 @@ describe('findings in a browser', { skip: skipReason }, () => {
     await page.page.getByText('Commits can fail').waitFor();
     const output = await describeAudit();
     assert.match(output, /commits may fail/);
-    assert.doesNotMatch(output, /groups skip/);
+    assert.doesNotMatch(output, /has been stuck/);
   });
 
   it('warns before a reassignment drops replicas, and suggests a command that restores them', async () => {

@@ -114,6 +114,8 @@ export function testGroupTabs(context: Context): void {
     });
     await page.open(served, '/groups/sorting');
     await page.page.getByText('Stuck', { exact: true }).waitFor();
+    assert.equal(await page.button('Skip record').count(), 0);
+    await page.page.getByLabel('log shows a failure').check();
     await page.photograph('stuck-group');
     await page.button('Skip record').click();
     assert.match(

@@ -126,11 +126,7 @@ describe('a poison message in a browser', { skip: skipReason }, () => {
     assert.ok(await page.button('Send').isDisabled());
     await page.button('Use original topic orders').click();
     await page.button('Send').click();
-    await dialog
-      .getByRole('alert')
-      .getByText(/authorized/)
-      .first()
-      .waitFor();
+    await dialog.getByRole('alert').getByText('not authorized to write to orders').first().waitFor();
     await allow('write', 'orders');
     await page.apply('Send');
     await page.page.getByText('partition 0 of orders at offset 0').waitFor();

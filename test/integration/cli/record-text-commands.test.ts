@@ -172,7 +172,9 @@ describe('a search', () => {
   });
 
   it('names the missing option if the options select no records', async () => {
+    await sluice.output('consume orders -e -g finished --from-beginning'.split(' '));
     for (const [line, note] of [
+      ['consume orders -e -g finished --from-beginning', /committed offsets override/],
       ['consume orders -e', /add --from-beginning/],
       ['consume orders -o 1:1', /excludes UNTIL/],
       ['consume orders -n 0', /omit --max/],

@@ -57,7 +57,7 @@ async function fill(topic: string, input: string): Promise<void> {
   await sluice.output(['produce', topic, '--brokers', brokers], { input });
 }
 
-it('doctor shows the record at which a group is stuck, and the suggested command skips it once the member has stopped', async () => {
+it('doctor shows the record at which a group is stuck, and groups skip skips it once the member has stopped', async () => {
   const group = "-the shop's billing";
   await fill('orders', 'lamp\n{broken\u001b\ndesk\n');
   await using member = await idleMember(group, 'orders', 1n);
@@ -70,8 +70,9 @@ it('doctor shows the record at which a group is stuck, and the suggested command
   assert.deepEqual([row!['stuckCause'], row!['stuckOffset'], row!['stuckValue']], ['record', 1, '{broken\u001b']);
   assert.ok((await sluice.run(describe)).stderr.includes(finding!.commands![0]!));
 
-  const [print, skip] = finding!.commands!.map(argumentsOf);
-  assert.equal(JSON.parse(await sluice.output(print)).offset, 1, 'the harmless command comes first');
+  assert.doesNotMatch(finding!.remedy!, /skip/i, 'the member may only be slow');
+  assert.equal(JSON.parse(await sluice.output(argumentsOf(finding!.commands![0]!))).offset, 1);
+  const skip = [...`groups skip --topic orders:0 --offset 1 --execute --brokers ${brokers} --`.split(' '), group];
   assert.match((await sluice.run(skip.toSpliced(2, 0, '--wait', '0s'))).stderr, /error: .* has 1 active member/);
   let stop = (): void => undefined;
   const stopped = new Promise<void>((resolve) => (stop = resolve)).then(() => member.close());
@@ -114,7 +115,7 @@ it('skips no committed record for a consumer that may be stuck at an aborted one
   await assert.rejects(send('poison'));
   await send('good');
   await using member = await idleMember('refunding', 'refunds', 1n);
-  const { message, commands } = await eventually(async () => {
+  const { message } = await eventually(async () => {
     const [finding] = await stuckFindings();
     assert.match(String(finding?.message), /value "good"/);
     return finding!;
@@ -127,9 +128,9 @@ it('skips no committed record for a consumer that may be stuck at an aborted one
   const newOffset = async (args: readonly string[]) =>
     (await sluice.json<{ newOffset: number }[]>('groups skip', args))[0]!.newOffset;
   assert.equal(await newOffset(['groups', 'skip', 'refunding', '--topic', 'refunds:0', '--brokers', brokers]), 3);
-  const [aborted, committed] = commands!.slice(1).map(argumentsOf) as [string[], string[]];
-  assert.equal(await newOffset(committed.filter((word) => word !== '--execute')), 4);
-  assert.equal(await newOffset(aborted), 3);
+  const skip = `groups skip refunding --topic refunds:0 --brokers ${brokers} --offset`.split(' ');
+  assert.equal(await newOffset([...skip, '3']), 4);
+  assert.equal(await newOffset([...skip, '1', '--execute']), 3);
 });
 
 it('reports how much of the lag has been deleted, and computes the lag as Kafka does', async () => {
@@ -203,7 +204,7 @@ it('cluster downtime does not count toward the time that a group is stuck', asyn
   assert.ok(offset!.unchangedSince! >= startMs);
 });
 
-it('reports a member as slow if it commits on any partition, and suggests no skip if several records could be the cause', async () => {
+it('reports a member as slow if it is behind in a partition that it commits, and suggests no skip', async () => {
   await client.admin().createTopic({ name: 'parcels', partitions: 3 });
   const partitions = [0, 1, 2].map((partition) => ({ topic: 'parcels', partition }));
   await client.producer().sendAll(partitions.map((each) => ({ ...each, value: 'box', timestamp: 1000 })));
@@ -223,7 +224,7 @@ it('reports a member as slow if it commits on any partition, and suggests no ski
   const now = systemClock.wallMs();
   assert.deepEqual(await report([now, 1000, 1000], [[0, 1, 2]]), ['slow-group']);
   assert.deepEqual(await report([1000, 1000, 1000], [[0, 1, 2]]), ['stuck-group']);
-  assert.deepEqual(await report([now, 1000, 1000], [[0, 1], [2]]), ['stuck-group,parcels:2', 'slow-group']);
+  assert.deepEqual(await report([now, 1000, 1000], [[0, 1], [2]]), ['stuck-group', 'slow-group']);
 });
 
 it('names the blocked offset of a member that keeps up elsewhere, and tells no committing member to skip', async () => {
@@ -239,7 +240,7 @@ it('names the blocked offset of a member that keeps up elsewhere, and tells no c
     ['no lag elsewhere', [3, 3], 3, 'stuck-group'],
     ['live traffic between two commits', [2, 3], 3, 'stuck-group'],
     ['behind in another partition', [2, 1], 3, 'slow-group'],
-    ['just finished the backlog of the other partitions', [2, 2], 2, 'slow-group'],
+    ['no lag elsewhere, with old timestamps', [2, 2], 2, 'stuck-group'],
   ] as const) {
     await using cluster = new Cluster({ bootstrapServers: brokers });
     const offsets = [1, ...others].map((offset, at) => ({
@@ -259,6 +260,25 @@ it('names the blocked offset of a member that keeps up elsewhere, and tells no c
     assert.match(text, /offset 1 of crates-0/);
     assert.doesNotMatch(text, /skip/i);
     assert.equal(/add consumers/i.test(text), check === 'slow-group', situation);
+  }
+  // Two stalled partitions give one finding. They may be waiting their turn if the member has just finished a backlog.
+  for (const [end, check] of [
+    [3, 'stuck-group'],
+    [2, 'slow-group'],
+  ] as const) {
+    await using cluster = new Cluster({ bootstrapServers: brokers });
+    const offsets = partitions.map((each, at) => ({
+      ...each,
+      offset: at === 0 ? end : 1,
+      unchangedSince: at === 0 ? now : 1000,
+    }));
+    const group = { id: 'packing', type: 'classic', members, offsets };
+    const findings = new Findings();
+    reportStandstills(await findStandstills(cluster, [group], { endOf: () => end, stuckAfterMs: HOUR_MS }), findings);
+    assert.deepEqual(
+      findings.all.map((each) => [each.check, each.records?.length]),
+      [[check, 2]],
+    );
   }
 });
 

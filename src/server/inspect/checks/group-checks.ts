@@ -18,9 +18,8 @@ import {
 import { readableJson } from '../record-text/json-escapes.ts';
 import type { Advice, Findings, RecordLocation } from './findings.ts';
 import { reportDeletedOffsets } from './retention-checks.ts';
-import { BLOCKED_PARTITION_ADVICE, CHECK_LOG } from './stuck-advice.ts';
+import { STUCK_ADVICE } from './stuck-advice.ts';
 
-const RARE_COMMITS = 'If the log shows no failure, the consumer may just commit infrequently, so do not skip anything.';
 const FAILING_COMMITS = 'offset commits may fail because __consumer_offsets lacks a leader or in-sync replicas';
 const MAX_NAMED_RECORDS = 5;
 
@@ -71,11 +70,12 @@ export function reportStandstills({ stuck, waiting, mayCommitsFail }: Standstill
   }
 }
 
-/**
- * At most one of these records is blocking the member, so suggesting a skip command for each would drop good records.
- */
+/** One finding for all stuck partitions of a member, because they usually have one cause. */
 function explainSuspects(suspects: readonly StuckPartition[]): Explanation {
-  const { group, member } = suspects[0]!;
+  const { group, member, keepsUpElsewhere } = suspects[0]!;
+  const state = keepsUpElsewhere
+    ? 'keeps up with other partitions, but'
+    : 'is not committing any of its partitions, and';
   const places = suspects.slice(0, MAX_NAMED_RECORDS).map((suspect) => {
     const { at } = suspect;
     const record = at.cause === 'record' ? ` (${formatRecord(at.record)})` : '';
@@ -83,10 +83,13 @@ function explainSuspects(suspects: readonly StuckPartition[]): Explanation {
   });
   const more = suspects.length > places.length ? ` and ${suspects.length - places.length} more` : '';
   return {
-    message: `group ${group} has been stuck for ${formatSeconds(longestOf(suspects))}: member ${member} is not committing any of its partitions, and is at ${places.join(', ')}${more}`,
+    message: `group ${group} has been stuck for ${formatSeconds(longestOf(suspects))}: member ${member} ${state} is at ${places.join(', ')}${more}`,
     advice: {
-      remedy: `Check the consumer's log: a single record can block all its partitions. ${RARE_COMMITS} If the log identifies a record, skip only that record with "sluice groups skip".`,
-      commands: [],
+      remedy: `${STUCK_ADVICE} A single record can block several partitions.`,
+      commands: suspects
+        .slice(0, MAX_NAMED_RECORDS)
+        .filter(({ at }) => at.cause === 'record')
+        .map(printCommand),
       records: recordsOf(suspects.slice(0, MAX_NAMED_RECORDS)),
     },
   };
@@ -120,11 +123,7 @@ export function explainStuck(stuck: StuckPartition): Explanation {
   const { aborted } = stuck;
   if (aborted === undefined) return { message, advice };
   const before = `Consumers with read_uncommitted first receive aborted records, starting at offset ${aborted.offset}`;
-  const withAborted = `${message}. ${before}: ${formatRecord(aborted.record)}`;
-  if (stuck.keepsUpElsewhere) return { message: withAborted, advice };
-  const remedy = `${advice.remedy} If the consumer uses read_uncommitted, use the command with --offset ${aborted.offset} instead, which skips only the aborted records.`;
-  const commands = advice.commands.toSpliced(-1, 0, skipCommand(stuck, aborted.offset));
-  return { message: withAborted, advice: { ...advice, remedy, commands } };
+  return { message: `${message}. ${before}: ${formatRecord(aborted.record)}`, advice };
 }
 
 function printCommand({ topic, partition, at }: StuckPartition): Advice['commands'][number] {
@@ -144,21 +143,17 @@ function explainNext(stuck: StuckPartition): Explanation {
   const { group, topic, partition, seconds, at } = stuck;
   const elsewhere = stuck.keepsUpElsewhere ? ', although its consumer keeps up with other partitions' : '';
   const where = `group ${group} has been stuck for ${formatSeconds(seconds)} at ${formatPosition(stuck)}${elsewhere}`;
-  const skip = skipCommand(stuck, at.offset);
-  const howToSkip = 'run the last command and stop all consumers of the group until the command finishes.';
   switch (at.cause) {
     case 'record': {
-      const advice = stuck.keepsUpElsewhere
-        ? { remedy: `${BLOCKED_PARTITION_ADVICE} This command prints the record.`, commands: [printCommand(stuck)] }
-        : {
-            remedy: `${CHECK_LOG} The first command prints the record. ${RARE_COMMITS} To skip this record as a last resort, ${howToSkip}`,
-            commands: [printCommand(stuck), skip],
-          };
+      const advice = { remedy: `${STUCK_ADVICE} This command prints the record.`, commands: [printCommand(stuck)] };
       return { message: `${where}: ${formatRecord(at.record)}`, advice: { ...advice, records: recordsOf([stuck]) } };
     }
     case 'damage': {
-      const remedy = `To skip the batch, including all records up to offset ${at.next - 1}, ${howToSkip}`;
-      return { message: `${where}: the batch is corrupt`, advice: { remedy, commands: [skip] } };
+      const remedy = `To skip the batch, including all records up to offset ${at.next - 1}, run this command and stop all consumers of the group until the command finishes.`;
+      return {
+        message: `${where}: the batch is corrupt`,
+        advice: { remedy, commands: [skipCommand(stuck, at.offset)] },
+      };
     }
     case 'unreadable': {
       const remedy =

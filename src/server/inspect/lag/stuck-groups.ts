@@ -30,10 +30,7 @@ export interface StuckPartition extends TopicPartition {
    * False if the member is stalled in several partitions, in which case only its log can show which record blocks it.
    */
   readonly isOnlySuspect: boolean;
-  /**
-   * The member keeps up with its other partitions. Besides a failing record, a paused partition or a batch that takes
-   * minutes has this effect, so reports must not suggest a skip.
-   */
+  /** The member keeps up with its other partitions. Otherwise it commits nothing, or is at a barrier. */
   readonly keepsUpElsewhere: boolean;
   readonly seconds: number;
   /** The cause is `unreadable` if the user lacks permission to read the topic. */
@@ -124,8 +121,7 @@ export async function findStandstills(
     if (isStalled || keepsUpElsewhere) stuck.push({ ...place, ...found, keepsUpElsewhere });
     else waiting.push({ ...place, at });
   }
-  const isOnlySuspect = (each: (typeof stuck)[number]) =>
-    isBarrier(each.at) || each.keepsUpElsewhere || suspects.get(memberKey(each)) === 1;
+  const isOnlySuspect = (each: (typeof stuck)[number]) => isBarrier(each.at) || suspects.get(memberKey(each)) === 1;
   // A corrupt batch already explains why its member is not reading its other partitions.
   const atDamage = new Set(stuck.filter(({ at }) => at.cause === 'damage').map(memberKey));
   const causes = stuck.filter((each) => isBarrier(each.at) || !atDamage.has(memberKey(each)));
@@ -160,7 +156,10 @@ class LimitedReads {
       const key = memberKey(lagging);
       if (!this.#members.has(key) && this.#members.size * MAX_SAMPLED_PARTITIONS < MAX_READS) {
         const advancing = assigned.filter(({ since }) => !isLongAgo(since));
-        this.#members.set(key, { atMs: this.#nowMs, keepsUp: keepsUp(this.#cluster, advancing, recent) });
+        // If one partition has all the lag, the member has nothing else to do, whatever the timestamps say.
+        const hasAllLag = assigned.filter(({ lag }) => lag > 0).length === 1;
+        const result = hasAllLag ? Promise.resolve(true) : keepsUp(this.#cluster, advancing, recent);
+        this.#members.set(key, { atMs: this.#nowMs, keepsUp: result });
       }
       seen.elsewhere = this.#members.get(key) ?? seen.elsewhere;
     }

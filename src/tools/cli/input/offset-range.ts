@@ -87,6 +87,8 @@ export function whyEmptyRange({ from, until }: OffsetRange, nowMs: Timestamp, at
     return isFuture ? '--offset is in the future; times are UTC unless they have a time zone' : undefined;
   }
   const last = positionOf(until);
+  if (startsAtEnd && until.at === 'end')
+    return 'the range is empty: it starts at the end of the log; use an earlier --offset, such as start: or -10:';
   const endsAtStart = last.value === 0 && (last.scale === 'start' || last.scale === 'offset');
   const isEmpty =
     endsAtStart || (first.scale === last.scale && last.value <= first.value) || (startsAtEnd && last.scale === 'time');

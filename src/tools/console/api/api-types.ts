@@ -602,7 +602,7 @@ export interface GroupDetails extends GroupSummary {
   /** Only with `isStuck`. */
   readonly stuckList?: readonly StuckGroupPartition[];
   /** Partitions without a commit for minutes, although their member keeps committing on other partitions. */
-  readonly waitingList?: readonly (TopicPartition & { readonly seconds: number })[];
+  readonly waitingList?: readonly (TopicPartition & { readonly seconds: number; readonly offset: string })[];
   /** The protocol type, such as `connect`; null for consumer groups. */
   readonly otherProtocol: string | null;
   readonly assignor: string | null;
@@ -642,9 +642,9 @@ export interface StuckGroupPartition extends TopicPartition {
   /** What is at the offset. `unreadable`: the user may not read the topic. */
   readonly cause: 'record' | 'damage' | 'transaction' | 'unreadable';
   readonly member: string;
-  /** False if the member has pending records in several partitions, at most one of which is blocking it. */
+  /** False if the member has stalled in several partitions. */
   readonly isOnlySuspect: boolean;
-  /** The member keeps up with its other partitions. It may have paused this one, so no skip is offered. */
+  /** The member keeps up with its other partitions. */
   readonly keepsUpElsewhere?: true;
   /** The key and the start of the value. */
   readonly record?: string;

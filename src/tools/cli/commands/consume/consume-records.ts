@@ -261,8 +261,8 @@ async function consumeAsMember(
     printMessage(
       `${obstacle.message}; waiting. With --exit and without --group, the available partitions are read immediately.`,
     );
-  else if (options.exit && offsetResetOf(range) === 'latest')
-    printer.emptyReason = await whyEmptyForGroup(cluster, options.group!, topics);
+  else if (options.exit)
+    printer.emptyReason = await whyEmptyForGroup(cluster, options.group!, topics, offsetResetOf(range) === 'latest');
   const consumerOptions: ObservedConsumerOptions = {
     groupId: options.group,
     groupProtocol: options.groupProtocol,

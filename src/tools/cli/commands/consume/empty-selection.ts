@@ -14,14 +14,20 @@ export function whyEmptySelection(range: OffsetRange | undefined, exit: boolean)
   return whyEmptyRange(range, systemClock.wallMs(), exit ? atEnd : undefined);
 }
 
-/** For a member that starts at the log end by default and stops there. Call it before the member can commit. */
+/** For a member that stops at the log end. Call it before the member can commit. */
 export async function whyEmptyForGroup(
   cluster: Cluster,
   group: string,
   topics: RegExp | readonly string[],
+  startsAtEnd: boolean,
 ): Promise<string | undefined> {
   const offsets = await groupOffsets(cluster, group).catch(recoverWith(undefined));
   const isSubscribed = (topic: string) => (topics instanceof RegExp ? topics.test(topic) : topics.includes(topic));
-  if (offsets === undefined || offsets.some(({ topic }) => isSubscribed(topic))) return undefined;
+  if (offsets?.some(({ topic }) => isSubscribed(topic))) {
+    return startsAtEnd
+      ? undefined
+      : 'committed offsets override --from-beginning and --offset; omit --group, or rewind the group with sluice groups reset-offsets';
+  }
+  if (offsets === undefined || !startsAtEnd) return undefined;
   return `the group had no committed offsets, so ${AT_END}; start a new group with --from-beginning, or rewind this one with sluice groups reset-offsets`;
 }

@@ -14,6 +14,7 @@ import {
 import { allowRecordsUpTo } from '../../../../client/producer/options.ts';
 import { ProducerCore } from '../../../../client/producer/producer-core.ts';
 import type { ProducerRecord } from '../../../../client/producer/producer-record.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
 import { SCHEMA_ID_HEADERS } from '../../../../common/schemas/framing.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { bytesFromBase64 } from '../../../../server/inspect/record-text/json-record.ts';
@@ -52,8 +53,16 @@ export async function produceRecords({ cluster, schemas, params, body }: ApiRequ
   });
   const outcomes = await Promise.allSettled(records.map((record) => producer.send(record)));
   return outcomes.map((outcome) => {
-    if (outcome.status === 'rejected') throw outcome.reason;
+    if (outcome.status === 'rejected') throw explainDeniedWrite(outcome.reason, params['name']!);
     return { partition: outcome.value.partition, offset: String(outcome.value.offset) };
+  });
+}
+
+/** A user who may not write to any topic is denied a producer ID, with an error that blames a cluster permission. */
+function explainDeniedWrite(error: unknown, topic: string): unknown {
+  if (!(error instanceof SluiceError) || !error.code.endsWith('_AUTHORIZATION_FAILED')) return error;
+  return new SluiceError(error.code, `You are not authorized to write to ${topic}.`, {
+    remedy: 'Ask an administrator for Write permission on the topic.',
   });
 }
 

@@ -150,7 +150,12 @@ async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDeta
     ...(isBlocked && { mayCommitsFail: true }),
     ...(stuck.length > 0 && { isStuck: true, stuckList: stuck.map(stuckOf) }),
     ...(waiting.length > 0 && {
-      waitingList: waiting.map(({ topic, partition, seconds }) => ({ topic, partition, seconds })),
+      waitingList: waiting.map(({ topic, partition, seconds, at }) => ({
+        topic,
+        partition,
+        seconds,
+        offset: String(at.offset),
+      })),
     }),
   };
 }

@@ -17,17 +17,19 @@ test('reads the original topic and partition of each convention', () => {
     'dead-letter-',
     '__dlq.errors.',
     '__connect.errors.',
+    '__streams.errors.',
+    'x-original-',
     'kafka_dlt-original-',
     'kafka_original-',
   ]) {
-    const partition = prefix.startsWith('kafka') ? '\0\0\x04\x01' : '1025';
+    const partition = prefix.includes('original') ? '\0\0\x04\x01' : '1025';
     assert.deepEqual(originsOf(recordWith(`${prefix}topic=orders`, `${prefix}partition=${partition}`)), [
       { topic: 'orders', partition: 1025 },
     ]);
   }
 });
 
-test('lists the latest origin first, and ignores invalid values', () => {
+test('lists the earliest origin first, and ignores invalid values', () => {
   const sets = [
     ['orders', 1],
     ['orders', 2],
@@ -39,8 +41,8 @@ test('lists the latest origin first, and ignores invalid values', () => {
     `dead-letter-partition=${partition}`,
   ]);
   assert.deepEqual(originsOf(recordWith(...headers)), [
+    { topic: 'orders', partition: 1 },
     { topic: 'retries', partition: undefined },
-    { topic: 'orders', partition: 2 },
   ]);
 });
 

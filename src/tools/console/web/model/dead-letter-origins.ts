@@ -14,16 +14,18 @@ const PREFIXES = [
   'dead-letter-', // Sluice's consumer
   SHARE_GROUP_PREFIX, // Queues and share groups (KIP-1191)
   '__connect.errors.', // Kafka Connect's DeadLetterQueueReporter
+  '__streams.errors.', // Kafka Streams (KIP-1034)
+  'x-original-', // Spring Cloud Stream
   'kafka_dlt-original-', // Spring Kafka's DeadLetterPublishingRecoverer
   'kafka_original-', // Spring Kafka's retry topics
 ];
 const TOPIC_NAME = /^[\w.-]{1,249}$/;
 const MAX_ORIGINS = 3;
 
-/** A record that has failed in several topics has a set of headers for each. The latest origin comes first. */
+/** A record that has failed in several topics has a set of headers for each. The earliest origin comes first. */
 export function originsOf({ headers }: DeadLetter): Origin[] {
   const origins: Origin[] = [];
-  for (let index = headers.length - 1; index >= 0 && origins.length < MAX_ORIGINS; index--) {
+  for (let index = 0; index < headers.length && origins.length < MAX_ORIGINS; index++) {
     const { key, value } = headers[index]!;
     const prefix = PREFIXES.find((each) => key === `${each}topic`);
     if (prefix === undefined || value?.kind !== 'text' || !TOPIC_NAME.test(value.text)) continue;
@@ -35,7 +37,7 @@ export function originsOf({ headers }: DeadLetter): Origin[] {
   return origins;
 }
 
-/** Spring Kafka writes a big-endian 32-bit integer, and the others write decimal text. */
+/** Spring writes a big-endian 32-bit integer, and the others write decimal text. */
 function partitionOf(data: RecordData | null): number | undefined {
   if (data === null) return undefined;
   if (data.kind !== 'binary') return /^\d{1,9}$/.test(data.text) ? Number(data.text) : undefined;

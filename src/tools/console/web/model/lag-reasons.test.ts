@@ -3,11 +3,14 @@ import { test } from 'node:test';
 import type { GroupPartition } from '../../api/api-types.ts';
 import { lagReasons } from './lag-reasons.ts';
 
-function reasonsOf(change: Partial<GroupPartition>, { state = 'Stable', assigned = 1, leftSeconds = -1 } = {}): string {
+function reasonsOf(
+  change: Partial<GroupPartition>,
+  { state = 'Stable', assigned = 1, behind = 1, leftSeconds = -1 } = {},
+): string {
   const partition = { topic: 'orders', partition: 0, committed: '0', endOffset: '9', lag: 9, lagSeconds: 600 };
   const partitions = Array.from({ length: assigned }, () => partition);
   const memberList = assigned === 0 ? [] : [{ id: 'm', instanceId: null, clientId: 'c', host: 'h', partitions }];
-  const partitionList = [{ ...partition, member: 'm', ...change }];
+  const partitionList = Array.from({ length: behind }, () => ({ ...partition, member: 'm', ...change }));
   const lastRebalance = leftSeconds < 0 ? null : { at: 0, reason: 'a member left' };
   return lagReasons({ type: 'classic', state, memberList, partitionList, lastRebalance }, leftSeconds * 1000)
     .map(({ cause, advice }) => `${cause} ${advice}`)
@@ -19,8 +22,9 @@ test('each cause of consumer lag has its own explanation', () => {
   assert.match(reasonsOf({}, { state: 'Empty', assigned: 0 }), /^This group has no running consumers/);
   assert.match(reasonsOf({}, { state: 'PreparingRebalance' }), /rebalancing/);
   assert.match(reasonsOf({ member: null }), /^No member is assigned to orders-0/);
-  assert.match(reasonsOf({}, { assigned: 2 }), /behind on orders-0.*add consumers/);
-  assert.match(reasonsOf({}), /Adding consumers will not help/);
+  assert.match(reasonsOf({}, { assigned: 2, behind: 2 }), /behind on orders-0.*add consumers/);
+  assert.match(reasonsOf({ committed: null, lag: null }), /^The lag excludes orders-0/);
+  assert.match(reasonsOf({}, { assigned: 2 }), /Adding consumers will not help/);
   assert.match(reasonsOf({ lagSeconds: 0 }), /keeping up/);
   assert.equal(reasonsOf({ lagSeconds: null }), '', 'an unknown age is no all-clear');
 });

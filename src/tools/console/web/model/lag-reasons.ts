@@ -20,6 +20,21 @@ const MAX_RESTART_SECONDS = 300;
 const MAX_NAMES = 3;
 
 export function lagReasons(group: Group, nowMs: number): LagReason[] {
+  return [...knownLagReasons(group, nowMs), ...unknownLagReasons(group)];
+}
+
+function unknownLagReasons({ type, partitionList }: Group): LagReason[] {
+  const unknown = partitionList.filter(
+    (each) => each.member !== null && each.committed === null && Number(each.endOffset) > 0,
+  );
+  if (type === 'share' || unknown.length === 0) return [];
+  const cause = `The lag excludes ${listOf(unknown)}, where the group has not committed an offset.`;
+  const advice =
+    'If this persists while records arrive, check the consumer log: it may be failing on its first record.';
+  return [{ tone: 'quiet', cause, advice }];
+}
+
+function knownLagReasons(group: Group, nowMs: number): LagReason[] {
   const { type, state, memberList, partitionList, stuckList = [] } = group;
   const stuck = new Set(stuckList.map(nameOf));
   const lagging = partitionList.filter((each) => (each.lag ?? 0) > 0 && !stuck.has(nameOf(each)));
@@ -88,9 +103,9 @@ function oldestOf(partitions: readonly GroupPartition[]): number {
   return partitions.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0);
 }
 
-function slowReason({ memberList, waitingList = [] }: Group, behind: readonly GroupPartition[]): LagReason {
+function slowReason({ waitingList = [] }: Group, behind: readonly GroupPartition[]): LagReason {
   const slow = new Set(behind.map(({ member }) => member));
-  const canSpread = memberList.some(({ id, partitions }) => slow.has(id) && partitions.length > 1);
+  const canSpread = behind.length > slow.size;
   const turns =
     waitingList.length === 0
       ? ''

@@ -1,9 +1,9 @@
 /** Where a group is stuck, and the dialog that skips the record. */
 import { useState } from 'preact/hooks';
-import { BLOCKED_PARTITION_ADVICE, CHECK_LOG } from '../../../../../server/inspect/checks/stuck-advice.ts';
+import { STUCK_ADVICE } from '../../../../../server/inspect/checks/stuck-advice.ts';
 import type { GroupDetails, StuckGroupPartition } from '../../../api/api-types.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
-import { Button } from '../../components/controls.tsx';
+import { Button, Check } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { Message } from '../../components/messages.tsx';
 import { Link, Name } from '../../components/text.tsx';
@@ -11,43 +11,34 @@ import { formatDuration } from '../../model/format.ts';
 import { buildUrl, recordUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 
-const RARE_COMMITS = 'If the log shows no errors, the consumer may just commit infrequently, so do not skip records.';
+const MAX_WAITING_LINKS = 5;
 
 export function StuckPartitions({ group }: { group: GroupDetails }) {
   // An empty group no longer counts as stuck, so the dialog must remember its partition while the user stops the
   // consumers.
   const [skipped, setSkipped] = useState<StuckGroupPartition>();
-  const canSkip = ({ cause, keepsUpElsewhere }: StuckGroupPartition) =>
-    allowsChanges() && !keepsUpElsewhere && (cause === 'record' || cause === 'damage');
-  const { stuckList = [] } = group;
+  const { stuckList = [], waitingList = [] } = group;
   const suspects = stuckList.filter(({ isOnlySuspect }) => !isOnlySuspect);
+  const members = new Map(suspects.map(({ member, keepsUpElsewhere }) => [member, keepsUpElsewhere]));
   return (
     <>
-      {[...new Set(suspects.map(({ member }) => member))].map((member) => (
+      {[...members].map(([member, keepsUpElsewhere]) => (
         <Message key={member} tone="bad">
           <p>
-            Member <Name>{member}</Name> is stuck: it is not committing offsets for any of its partitions.
+            Member <Name>{member}</Name> is stuck: it is not committing offsets for{' '}
+            {keepsUpElsewhere ? 'these partitions, although it keeps up with its others' : 'any of its partitions'}.
           </p>
-          <p>
-            A single record can block all of them. Only skip a record that the consumer log identifies. {RARE_COMMITS}
-          </p>
+          <p>{STUCK_ADVICE} A single record can block several partitions.</p>
           <ul class="suspects">
             {suspects
               .filter((each) => each.member === member)
               .map((stuck) => (
                 <li key={`${stuck.partition} ${stuck.topic}`}>
                   <span>
-                    <Link href={recordUrl(stuck.topic, stuck.partition, stuck.offset)}>
-                      Offset {stuck.offset} of {stuck.topic}-{stuck.partition}
-                    </Link>
-                    , for {formatDuration(stuck.seconds)}
+                    <Position {...stuck} />
                     {stuck.record !== undefined && `: ${visibleText(stuck.record)}`}
                   </span>
-                  {canSkip(stuck) && (
-                    <Button onClick={() => setSkipped({ ...stuck, offset: stuck.abortedOffset ?? stuck.offset })}>
-                      Skip record
-                    </Button>
-                  )}
+                  <SkipButtons key={stuck.offset} stuck={stuck} onSkip={setSkipped} />
                 </li>
               ))}
           </ul>
@@ -56,24 +47,62 @@ export function StuckPartitions({ group }: { group: GroupDetails }) {
       {stuckList
         .filter(({ isOnlySuspect }) => isOnlySuspect)
         .map((stuck) => (
-          <Message
-            key={`${stuck.partition} ${stuck.topic}`}
-            tone="bad"
-            action={canSkip(stuck) && <Button onClick={() => setSkipped(stuck)}>Skip record</Button>}
-          >
+          <Message key={`${stuck.partition} ${stuck.topic}`} tone="bad">
             <p>{visibleText(stuck.message)}</p>
             <Advice stuck={stuck} />
-            {allowsChanges() && !stuck.keepsUpElsewhere && stuck.abortedOffset !== undefined && (
-              <p>
-                <Button onClick={() => setSkipped({ ...stuck, offset: stuck.abortedOffset! })}>
-                  Skip only the aborted records
-                </Button>
-              </p>
-            )}
+            <SkipButtons key={stuck.offset} stuck={stuck} onSkip={setSkipped} />
           </Message>
         ))}
+      {waitingList.length > 0 && (
+        <Message tone="quiet">
+          <p>The group has not advanced past these records:</p>
+          {waitingList.slice(0, MAX_WAITING_LINKS).map((each) => (
+            <p key={`${each.partition} ${each.topic}`}>
+              <Position {...each} />
+            </p>
+          ))}
+        </Message>
+      )}
       {skipped !== undefined && <SkipDialog group={group} stuck={skipped} onClose={() => setSkipped(undefined)} />}
     </>
+  );
+}
+
+function Position({ topic, partition, offset, seconds }: NonNullable<GroupDetails['waitingList']>[number]) {
+  return (
+    <>
+      <Link href={recordUrl(topic, partition, offset)}>
+        Offset {offset} of {topic}-{partition}
+      </Link>
+      , for {formatDuration(seconds)}
+    </>
+  );
+}
+
+/** Only the user can know that the consumer fails on a readable record, so the buttons wait for that confirmation. */
+function SkipButtons({ stuck, onSkip }: { stuck: StuckGroupPartition; onSkip: (at: StuckGroupPartition) => void }) {
+  const [isConfirmed, setConfirmed] = useState(false);
+  const { cause, abortedOffset } = stuck;
+  const canSkip = cause === 'record' || cause === 'damage';
+  if (!allowsChanges() || (!canSkip && abortedOffset === undefined)) return null;
+  return (
+    <div>
+      {cause !== 'damage' && (
+        <Check
+          label="The consumer's log shows a failure at this offset"
+          isChecked={isConfirmed}
+          onChange={setConfirmed}
+        />
+      )}
+      {(isConfirmed || cause === 'damage') && (
+        <p>
+          {abortedOffset !== undefined && (
+            <Button onClick={() => onSkip({ ...stuck, offset: abortedOffset })}>Skip only the aborted records</Button>
+          )}{' '}
+          {canSkip && <Button onClick={() => onSkip(stuck)}>Skip record</Button>}
+        </p>
+      )}
+    </div>
   );
 }
 
@@ -93,8 +122,7 @@ function Advice({ stuck }: { stuck: StuckGroupPartition }) {
   if (cause === 'damage') return <p>No consumer can read this batch. Skipping it skips all its records.</p>;
   return (
     <p>
-      {stuck.keepsUpElsewhere ? BLOCKED_PARTITION_ADVICE : `${CHECK_LOG} ${RARE_COMMITS}`}{' '}
-      <Link href={recordUrl(stuck.topic, stuck.partition, stuck.offset)}>Show the record</Link>
+      {STUCK_ADVICE} <Link href={recordUrl(stuck.topic, stuck.partition, stuck.offset)}>Show the record</Link>
     </p>
   );
 }
