@@ -100,6 +100,8 @@ test('the service survives a PostgreSQL restart and a deploy under live traffic'
     for (let count = 1; isSending; count++) {
       (count % 50 === 0 ? bad : good).push(`p${count}`);
       await producer.send({ topic: 'payments', ...payment(`p${count}`, count % 50) });
+      // Bounds the backlog, because each poison record in it costs several failed inserts.
+      await sleep(5);
     }
   })();
   while ((await ids()).length < 100) await sleep(50, undefined, { signal: context.signal });
