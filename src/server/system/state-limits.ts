@@ -11,21 +11,18 @@ import { TurnBudget } from './scheduling/turn-budget.ts';
  * docs/limits.md has the same shares, and links here for the estimated sizes:
  *
  * - fetchSessions: 0.9 kB for each partition of a session, or of a connection's last Fetch.
- * - waitingRequests: Produce, Fetch and OffsetCommit. If a Fetch may not wait and finds nothing, its consumer is paused
- * for 100 ms.
+ * - waitingRequests: Produce, Fetch and OffsetCommit. If a Fetch may not wait and finds nothing, its consumer is paused for 100
+ *   ms.
  * - shareSessions: 0.25 kB for each partition. sharePartitions: 5 kB for each partition that a group reads.
- * - shareWindows: 0.4 kB for each record that is locked, has failed or waits for its key; 1.4 kB for a pending dead
- * letter.
+ * - shareWindows: 0.4 kB for each record that is locked, has failed or waits for its key; 1.4 kB for a pending dead letter.
  * - jobTables: 0.1 kB for each unfinished or kept job, in each group.
  * - groups: 3.5 kB for a group, from 2 kB for a member, 0.4 kB for an offset, and the stored state of share partitions.
  * - transactionalIds: 0.6 kB each. transactionalOffsets: 0.9 kB for each offset in an open transaction.
- * - producers: 0.7 kB for each id in each replica, and for each verification. Rejected first batches, which later ones
- * must not overtake,
- * have another 1 kB for each replica and 8 MB. Beyond that, an unknown producer retries once unless it begins with
- * sequence 0.
- * - metadata: 0.4 kB for a topic, 0.6 kB for a partition, from 0.1 kB for a config, and up to 1.5 kB for an ACL, quota,
- * user or token.
- *   The active controller rejects a request as a whole, and does not check one that only validates.
+ * - producers: 0.7 kB for each id in each replica, and for each verification. Rejected first batches, which later ones must not
+ *   overtake, have another 1 kB for each replica and 8 MB. Beyond that, an unknown producer retries once unless it begins with
+ *   sequence 0.
+ * - metadata: 0.4 kB for a topic, 0.6 kB for a partition, from 0.1 kB for a config, and up to 1.5 kB for an ACL, quota, user or
+ *   token. The active controller rejects a request as a whole, and does not check one that only validates.
  * - schemas: the text and 1 kB for each version, also a soft-deleted one; configs, modes and contexts.
  */
 export const HEAP_PERCENT = {

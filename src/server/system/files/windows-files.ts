@@ -1,10 +1,8 @@
 /**
  * Lets the logs rename, replace and remove open files on Windows, as they do on Unix.
  *
- * - Windows cannot rename a directory that contains an open file. Such files are closed, and reopened on their next
- * use.
- * - Windows cannot replace an open file, and a removed one can keep its name until it is closed. Such a file first
- * moves to the
+ * - Windows cannot rename a directory that contains an open file. Such files are closed, and reopened on their next use.
+ * - Windows cannot replace an open file, and a removed one can keep its name until it is closed. Such a file first moves to the
  *   locked directory above it, under a unique name.
  *
  * Descriptors can therefore change, and must not be given to a writer thread or to Node's pool.
