@@ -4,7 +4,7 @@ import type { AssignedPartition } from './assigned-partitions.ts';
 import type { Delay } from './consumer-health.ts';
 import type { HandledRecord } from './handled-records.ts';
 
-/** An older failure says nothing about the dependency. This outlasts a rebalance that waits for a session to expire. */
+/** Older failures are stale. The limit exceeds the default session timeout, which a rebalance may have to wait for. */
 const MAX_AGE_MS = 60_000;
 
 interface InterruptedRetry {
