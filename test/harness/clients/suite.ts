@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { poll } from '../../../src/common/base/until.test-support.ts';
 import type { RunningBroker } from '../system/running-broker.ts';
 import { requireToolchain } from '../system/toolchain.ts';
 import {
@@ -142,14 +143,21 @@ async function describeWhenReady(client: Client, names: readonly string[]): Prom
   }
 }
 
+/** Apache Kafka responds to a change before its brokers have applied it, so only Sluice's first result has to be current. */
+async function propagated<T>(target: Target, first: T, read: () => Promise<T>, isCurrent: (value: T) => boolean) {
+  return target === 'sluice' || isCurrent(first) ? first : poll(read, isCurrent, { timeoutMs: 5000, pauseMs: 250 });
+}
+
 /** The error code of one topic. Some clients throw instead, and then the whole operation has the error. */
 function errorCode(result: { ok?: unknown; error?: string } | undefined, topic: string): string | undefined {
   return result?.error ?? (result?.ok as Record<string, string> | undefined)?.[topic];
 }
 
-async function describeClusterTest({ client, helper, broker }: SuiteContext): Promise<void> {
+async function describeClusterTest({ client, helper, broker, target }: SuiteContext): Promise<void> {
   await runOne(helper, { op: 'createTopics', topics: [{ name: 'listed', partitions: 2 }] });
-  assert.ok((await runOne(client, { op: 'listTopics' })).includes('listed'));
+  const list = () => runOne(client, { op: 'listTopics' });
+  const listed = await propagated(target, await list(), list, (names) => names.includes('listed'));
+  assert.ok(listed.includes('listed'));
   if (!client.operations.has('describeCluster')) return;
   const cluster = await runOne(client, { op: 'describeCluster' });
   assert.equal(cluster.clusterId.length, 22);
@@ -279,9 +287,10 @@ async function alterConfigsTest({ client, helper, target }: SuiteContext): Promi
     op: 'createTopics',
     topics: [{ name: topic, partitions: 1, configs: { 'max.message.bytes': '500000' } }],
   });
+  if (target !== 'sluice') await describeWhenReady(helper, [topic]);
   const describeTopic = { op: 'describeConfigs', type: 'topic', name: topic } as const;
   const set = { 'retention.ms': '7200000', 'cleanup.policy': 'compact' };
-  const [before, altered, afterwards] = await runAll(client, [
+  const [before, altered, first] = await runAll(client, [
     describeTopic,
     { op: 'alterConfigs', type: 'topic', name: topic, set },
     describeTopic,
@@ -291,6 +300,8 @@ async function alterConfigsTest({ client, helper, target }: SuiteContext): Promi
   assert.equal(before['max.message.bytes']?.value, '500000');
   assert.equal(before['max.message.bytes']?.default, false);
   assert.equal(altered, 'NONE');
+  const read = () => runOne(client, describeTopic);
+  const afterwards = await propagated(target, first, read, (configs) => configs['retention.ms']?.default === false);
   assert.equal(afterwards['retention.ms']?.value, '7200000');
   assert.equal(afterwards['retention.ms']?.default, false);
   assert.equal(afterwards['cleanup.policy']?.value, 'compact');
@@ -302,7 +313,7 @@ async function alterConfigsTest({ client, helper, target }: SuiteContext): Promi
     invalid.map((result) => result.error ?? result.ok),
     [target === 'kafka-2.8' ? 'INVALID_REQUEST' : 'INVALID_CONFIG', 'INVALID_CONFIG'],
   );
-  await deleteConfigTest(client, topic);
+  await deleteConfigTest(client, target, topic);
 }
 
 /** The API of kafkajs has no call for some operations. */
@@ -311,20 +322,22 @@ function hasKafkajsApi({ name }: Client): boolean {
 }
 
 /** kafkajs uses AlterConfigs, which replaces all configs. Clients with IncrementalAlterConfigs can also delete a single one. */
-async function deleteConfigTest(client: Client, topic: string): Promise<void> {
+async function deleteConfigTest(client: Client, target: Target, topic: string): Promise<void> {
   if (hasKafkajsApi(client)) return;
-  const [outcome, described, broker] = await runAll(client, [
+  const [outcome, first, broker] = await runAll(client, [
     { op: 'alterConfigs', type: 'topic', name: topic, delete: ['retention.ms'] },
     { op: 'describeConfigs', type: 'topic', name: topic },
     { op: 'describeConfigs', type: 'broker', name: '1' },
   ] as const);
   assert.equal(outcome, 'NONE');
+  const read = () => runOne(client, { op: 'describeConfigs', type: 'topic', name: topic });
+  const described = await propagated(target, first, read, (configs) => configs['retention.ms']?.default === true);
   assert.equal(described['retention.ms']?.value, '604800000');
   assert.equal(described['cleanup.policy']?.value, 'compact');
   assert.equal(broker['log.segment.bytes']?.value, '1073741824');
 }
 
-async function createPartitionsTest({ client, helper }: SuiteContext): Promise<void> {
+async function createPartitionsTest({ client, helper, target }: SuiteContext): Promise<void> {
   const topic = 'growing';
   await runOne(helper, { op: 'createTopics', topics: [{ name: topic, partitions: 2 }] });
   const results = await client.run([
@@ -335,7 +348,8 @@ async function createPartitionsTest({ client, helper }: SuiteContext): Promise<v
     results.map((result) => result.error ?? result.ok),
     ['NONE', 'INVALID_PARTITIONS'],
   );
-  const described = await describeWhenReady(client, [topic]);
+  const read = () => describeWhenReady(client, [topic]);
+  const described = await propagated(target, await read(), read, (topics) => topics[topic]?.partitions === 5);
   assert.equal(described[topic]?.partitions, 5);
 }
 
@@ -358,7 +372,7 @@ async function deleteRecordsTest({ client, helper }: SuiteContext): Promise<void
   assertSameRecords(remaining, records.slice(20), { subject: topic, firstOffsets: new Map([[0, 20]]) });
 }
 
-async function deleteTopicsTest({ client, helper }: SuiteContext): Promise<void> {
+async function deleteTopicsTest({ client, helper, target }: SuiteContext): Promise<void> {
   const topic = 'short-lived';
   const oldRecords = makeCorpus({ label: 'first', partitions: 1, count: 30 });
   const newRecords = makeCorpus({ label: 'second', partitions: 1, count: 3 });
@@ -371,7 +385,9 @@ async function deleteTopicsTest({ client, helper }: SuiteContext): Promise<void>
   ]);
   assert.equal(errorCode(results[0], topic), 'NONE');
   assert.equal(errorCode(results[1], 'missing'), 'UNKNOWN_TOPIC_OR_PARTITION');
-  assert.ok(!(results[2]!.ok as string[]).includes(topic));
+  const list = () => runOne(client, { op: 'listTopics' });
+  const listed = await propagated(target, results[2]!.ok as readonly string[], list, (names) => !names.includes(topic));
+  assert.ok(!listed.includes(topic));
   const [, , consumed] = await runAll(helper, [
     create,
     { op: 'produce', topic, records: newRecords, codec: 'none', acks: -1 },
