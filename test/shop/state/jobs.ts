@@ -1,5 +1,6 @@
 /** A queue knows the ids of its jobs, which are cancelled, what the others have returned, and its schedules with their users. */
 import assert from 'node:assert/strict';
+import { poll } from '../../../src/common/base/until.test-support.ts';
 import { assertSame, unique } from './records.ts';
 import { allow, DAY_MS, type State, topicPermissions, type Visit } from './state.ts';
 
@@ -35,7 +36,12 @@ export const reports: State<Notes> = {
 async function check({ writer, reader, timeoutMs }: Visit, notes: Notes): Promise<void> {
   await using adding = writer.queue<string>(NAME, { setup: false });
   await using worker = reader.queue<string, string>(NAME, { setup: false });
-  const schedules = await worker.schedules();
+  // After a restart, the leader retries an overdue run until enough replicas are in sync.
+  const schedules = await poll(
+    () => worker.schedules(),
+    (listed) => listed.every(({ nextAt, problem }) => problem !== undefined || nextAt > Date.now()),
+    { timeoutMs },
+  );
   assertSame(
     'schedules',
     schedules.map(({ name, problem }) => problem ?? name),
