@@ -11,8 +11,7 @@
  *          [--baseline DIRECTORY]
  */
 import { spawnSync } from 'node:child_process';
-import { readFileSync, realpathSync } from 'node:fs';
-import { join } from 'node:path';
+import { realpathSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Client } from '../../src/index.ts';
 import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
@@ -72,13 +71,8 @@ async function startClients(bootstrap: string): Promise<Map<string, LoadedClient
     if (values.clients.split(',').includes(name)) clients.set(name, await start(bootstrap));
   }
   if (values.baseline === undefined) return clients;
-  const source = join(values.baseline, 'dist', 'src');
-  clients.set(BASELINE, await sluice(bootstrap, join(source, 'index.js')));
-  if (clients.has('sluice/kafkajs')) {
-    const { exports } = JSON.parse(readFileSync(join(values.baseline, 'package.json'), 'utf8'));
-    const entry = join(values.baseline, exports['./kafkajs'].import.default);
-    clients.set(BASELINE_KAFKAJS, await sluiceKafkajs(bootstrap, entry));
-  }
+  clients.set(BASELINE, await sluice(bootstrap, values.baseline));
+  if (clients.has('sluice/kafkajs')) clients.set(BASELINE_KAFKAJS, await sluiceKafkajs(bootstrap, values.baseline));
   return clients;
 }
 

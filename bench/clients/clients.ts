@@ -105,10 +105,9 @@ async function run({ node, client, load, bytes, bootstrap, topic, amount, profil
           '--cpu-prof-name',
           `${client.replace('/', '-')}-${load}-${bytes}.cpuprofile`,
         ];
-  const source = client.startsWith(BASELINE)
-    ? join(baseline!, 'dist', 'src', client.slice(BASELINE.length), 'index.js')
-    : client;
-  const parameters = [...flags, program, source, load, String(bytes), bootstrap, topic, String(amount)];
+  const name = client.replace(BASELINE, 'sluice');
+  const parameters = [...flags, program, name, load, String(bytes), bootstrap, topic, String(amount)];
+  if (name !== client) parameters.push(baseline!);
   const command = ['-c', String(CLIENT_CORE), node, ...parameters];
   const { stdout } = await promisify(execFile)('taskset', command, { timeout: MAX_MS });
   const { records, ms, cpuMs } = JSON.parse(stdout) as { records: number; ms: number; cpuMs: number };

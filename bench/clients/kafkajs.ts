@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { clientsDirectory } from '../../test/harness/system/paths.ts';
+import { importBundle } from './import-bundle.ts';
 import { Count, type LoadedClient, newGroupId } from './loaded-client.ts';
 import { installedSuccessor } from './successors.ts';
 
@@ -28,12 +28,9 @@ export async function kafkajs(bootstrap: string): Promise<LoadedClient> {
   return load(createRequire(join(clientsDirectory, 'node', 'package.json'))('kafkajs'), bootstrap);
 }
 
-/** The same program with sluice/kafkajs. `path` is its entry point in another build. */
-export async function sluiceKafkajs(bootstrap: string, path?: string): Promise<LoadedClient> {
-  const loaded: unknown = await (path === undefined
-    ? import('../../src/client/kafkajs/index.ts')
-    : import(pathToFileURL(path).href));
-  return load(loaded as KafkaJS, bootstrap);
+/** The same program with sluice/kafkajs. */
+export async function sluiceKafkajs(bootstrap: string, checkout?: string): Promise<LoadedClient> {
+  return load(await importBundle('./kafkajs', checkout), bootstrap);
 }
 
 /** The same program with Confluent's client. */

@@ -1,15 +1,15 @@
 /**
- * Runs one client with one load, and prints { records, ms, cpuMs } as JSON. clients.ts starts this process. A path
- * instead of a client's name is the entry point of this package's client in another build.
+ * Runs one client with one load, and prints { records, ms, cpuMs } as JSON. clients.ts starts this process. CHECKOUT
+ * selects another build of Sluice's clients.
  *
- * usage: load.js CLIENT LOAD BYTES BOOTSTRAP TOPIC SECONDS|RECORDS
+ * usage: load.js CLIENT LOAD BYTES BOOTSTRAP TOPIC SECONDS|RECORDS [CHECKOUT]
  */
 import { confluent, kafkajs, sluiceKafkajs } from './kafkajs.ts';
 import { cpuMs, type LoadedClient, PRODUCING, type Result } from './loaded-client.ts';
 import { platformatic } from './platformatic.ts';
 import { sluice } from './sluice.ts';
 
-const CLIENTS: Readonly<Record<string, (bootstrap: string) => Promise<LoadedClient>>> = {
+const CLIENTS: Readonly<Record<string, (bootstrap: string, checkout?: string) => Promise<LoadedClient>>> = {
   sluice,
   'sluice/kafkajs': sluiceKafkajs,
   confluent,
@@ -32,16 +32,16 @@ async function produce(send: () => Promise<unknown>, recordsPerCall: number, sec
   return { records, ms: performance.now() - startedMs, cpuMs: cpuMs() - startedCpuMs };
 }
 
-const [name, load, bytes, bootstrap, topic, amount] = process.argv.slice(2) as [
+const [name, load, bytes, bootstrap, topic, amount, checkout] = process.argv.slice(2) as [
   string,
   string,
   string,
   string,
   string,
   string,
+  string?,
 ];
-const client = await (CLIENTS[name]?.(bootstrap) ??
-  (name.endsWith('kafkajs/index.js') ? sluiceKafkajs : sluice)(bootstrap, name));
+const client = await CLIENTS[name]!(bootstrap, checkout);
 const value = Buffer.alloc(Number(bytes), 'x');
 let result: Result;
 if (load === 'consume') result = await client.consume(topic, Number(amount));

@@ -1,10 +1,9 @@
-import { pathToFileURL } from 'node:url';
-import * as ownBuild from '../../src/index.ts';
+import type * as Sluice from '../../src/index.ts';
+import { importBundle } from './import-bundle.ts';
 import { Count, type LoadedClient, newGroupId } from './loaded-client.ts';
 
-/** `path` is the entry point of another build. */
-export async function sluice(bootstrap: string, path?: string): Promise<LoadedClient> {
-  const { Client }: typeof ownBuild = path === undefined ? ownBuild : await import(pathToFileURL(path).href);
+export async function sluice(bootstrap: string, checkout?: string): Promise<LoadedClient> {
+  const { Client } = await importBundle<typeof Sluice>('.', checkout);
   const client = new Client({ brokers: bootstrap });
   // Like the other clients, send each call at once and as one batch.
   const producer = client.producer({ lingerMs: 0, batchBytes: 128 * 1024 });
