@@ -200,7 +200,7 @@ export class Fetcher {
     this.#resolveReady?.();
   }
 
-  get #nowMs(): number {
+  #nowMs(): number {
     return this.#cluster.dependencies.clock.monotonicMs();
   }
 
@@ -216,7 +216,7 @@ export class Fetcher {
   #sendRequests(): void {
     if (this.#cluster.closing.aborted) this.#fail(clientClosed());
     if (this.#stopped) return;
-    const nowMs = this.#nowMs;
+    const nowMs = this.#nowMs();
     const { isBlocked } = this.#buffer;
     const feedsStarved = this.#hasTurnEnded;
     this.#hasTurnEnded = false;
@@ -347,7 +347,7 @@ export class Fetcher {
     this.#retryTimer?.cancel();
     this.#retryTimer = undefined;
     if (atMs === Infinity) return;
-    const delayMs = Math.max(1, Math.ceil(atMs - this.#nowMs));
+    const delayMs = Math.max(1, Math.ceil(atMs - this.#nowMs()));
     this.#retryTimer = this.#cluster.dependencies.clock.after(delayMs, () => this.wakeUp());
   }
 }

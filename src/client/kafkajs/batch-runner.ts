@@ -101,7 +101,7 @@ export class BatchRunner {
     const { consumer } = this.#parts;
     consumer.handled.onChange = () => this.#endNeedlessPauses();
     try {
-      for await (const handled of consumer.batchesForHandlers(() => this.#isOver)) {
+      for await (const handled of consumer.batchesForHandlers(() => this.#isOver())) {
         const { assigned } = handled.window;
         const running: RunningBatch = { handled, assigned, isSought: false, sleeper: new Sleeper() };
         this.#running.set(assigned, running);
@@ -135,12 +135,12 @@ export class BatchRunner {
 
     await withTimeout(
       this.#clock,
-      this.#commitTimeoutMs,
+      this.#commitTimeoutMs(),
       committer.autoCommitLast({ isShutdown: this.#crash === undefined }),
     );
   }
 
-  get #commitTimeoutMs(): number {
+  #commitTimeoutMs(): number {
     return this.#crash?.isOutage ? OUTAGE_COMMIT_TIMEOUT_MS : LAST_COMMIT_TIMEOUT_MS;
   }
 
@@ -164,7 +164,7 @@ export class BatchRunner {
   }
 
   /** Whether no further batch starts. */
-  get #isOver(): boolean {
+  #isOver(): boolean {
     return this.#isStopped || this.#crash !== undefined;
   }
 
@@ -176,7 +176,7 @@ export class BatchRunner {
   }
 
   #endNeedlessPauses(): void {
-    for (const { handled, sleeper } of this.#running.values()) if (this.#isOver || handled.isRevoked) sleeper.wake();
+    for (const { handled, sleeper } of this.#running.values()) if (this.#isOver() || handled.isRevoked) sleeper.wake();
   }
 
   /** Never rejects. */
@@ -190,7 +190,8 @@ export class BatchRunner {
     // Other partitions continue while this one waits for its retry.
     this.#busyHandlers--;
     this.#sleeper.wake();
-    if (pauseMs !== undefined && !this.#isOver && !handled.isRevoked) await running.sleeper.sleep(this.#clock, pauseMs);
+    if (pauseMs !== undefined && !this.#isOver() && !handled.isRevoked)
+      await running.sleeper.sleep(this.#clock, pauseMs);
     // Failures while paused do not count, because a crash would cancel the pause that the application is using to wait
     // out the problem.
     if (pauseMs === undefined || assigned.paused) this.#failures.delete(assigned);
@@ -258,7 +259,7 @@ export class BatchRunner {
         const stack = error instanceof Error ? error.stack : undefined;
         this.#parts.logger.error(`Error when calling ${handler}`, { topic, partition, offset, stack, error });
       }
-      await withTimeout(this.#clock, this.#commitTimeoutMs, committer.autoCommit());
+      await withTimeout(this.#clock, this.#commitTimeoutMs(), committer.autoCommit());
       throw error;
     }
     events.emit('consumer.end_batch_process', {

@@ -97,13 +97,13 @@ export class PartitionQueue {
   /** When the next batch may be sent: 0 for now, Infinity if there is none or if it has to wait for batches in flight. */
   readyAtMs(flushing: boolean): number {
     const first = this.waiting[0];
-    if (first === undefined || this.#mustWait) return Infinity;
+    if (first === undefined || this.#mustWait()) return Infinity;
     const full = !first.open || this.waiting.length > 1 || first.bytes >= this.batchBytes;
     const fullAtMs = full || flushing ? 0 : first.openedAtMs + this.#options.lingerMs;
     return Math.max(fullAtMs, this.notBeforeMs);
   }
 
-  get #mustWait(): boolean {
+  #mustWait(): boolean {
     if (this.inFlight.size === 0) return false;
     return this.#recovering || !this.#hasAcknowledgedBatch || !this.#options.idempotent || this.waiting[0]!.sent;
   }

@@ -204,26 +204,26 @@ export class Sender {
     }
   }
 
-  get #nowMs(): number {
+  #nowMs(): number {
     return this.#cluster.dependencies.clock.monotonicMs();
   }
 
   #sendReadyBatches(): void {
     if (this.#cluster.closing.aborted) this.failAll(clientClosed());
-    const nowMs = this.#nowMs;
+    const nowMs = this.#nowMs();
     if (nowMs >= this.#expiryMs) this.#expire(nowMs);
     if (this.#active.size === 0) {
       this.#expiryMs = Infinity;
       return;
     }
     let wakeAtMs = this.#expiryMs;
-    if (this.#hasStateOfFormerCluster && !this.#dropStateOfFormerCluster()) {
+    if (this.#hasStateOfFormerCluster() && !this.#dropStateOfFormerCluster()) {
       this.#wakeAt(wakeAtMs);
       return;
     }
     const hasIdentity = this.#hasIdentity();
     const readyByBroker = new Map<BrokerState, ReadyQueue[]>();
-    const skipsLinger = this.#skipsLinger;
+    const skipsLinger = this.#skipsLinger();
     for (const queue of this.#active) {
       if (!hasIdentity && !(this.epoch.hasGap && queue.isUncertain)) continue;
       const readyAtMs = queue.readyAtMs(skipsLinger);
@@ -303,10 +303,10 @@ export class Sender {
   }
 
   #isReady(queue: PartitionQueue): boolean {
-    return queue.waiting.length > 0 && queue.readyAtMs(this.#skipsLinger) <= this.#nowMs;
+    return queue.waiting.length > 0 && queue.readyAtMs(this.#skipsLinger()) <= this.#nowMs();
   }
 
-  get #skipsLinger(): boolean {
+  #skipsLinger(): boolean {
     return this.flushing > 0 || this.hasBlockedCallers();
   }
 
@@ -314,7 +314,7 @@ export class Sender {
   #canSendTo(broker: BrokerState): boolean {
     if (this.#options.acks !== 0) return broker.requests < this.#options.maxInFlight;
     if (broker.connection!.queuedBytes < this.#options.maxRequestBytes * this.#options.maxInFlight) return true;
-    broker.notBeforeMs = this.#nowMs + SOCKET_CHECK_MS;
+    broker.notBeforeMs = this.#nowMs() + SOCKET_CHECK_MS;
     return false;
   }
 
@@ -330,7 +330,7 @@ export class Sender {
 
   #closeBatch(batch: PendingBatch, queue: PartitionQueue): void {
     this.counters.batches++;
-    this.counters.queueMs += this.#nowMs - batch.openedAtMs;
+    this.counters.queueMs += this.#nowMs() - batch.openedAtMs;
     const identity = this.epoch.identity;
     // Passing the sequence number now avoids a second computation of the checksum.
     const sequence = identity === undefined ? undefined : { identity, baseSequence: queue.takeSequence(batch.count) };
@@ -379,13 +379,13 @@ export class Sender {
       return;
     }
     broker.requests++;
-    const sentMs = this.#nowMs;
+    const sentMs = this.#nowMs();
     connection.request(produce, body, options).then(
       (response) => {
         broker.requests--;
         broker.failures = 0;
         broker.lostMs = undefined;
-        const tookMs = this.#nowMs - sentMs;
+        const tookMs = this.#nowMs() - sentMs;
         this.counters.responses++;
         this.counters.throttleMs += response.throttleTimeMs;
         this.counters.requestMs += tookMs;
@@ -528,7 +528,7 @@ export class Sender {
   #retry(entry: ProduceEntry, error: SluiceError): void {
     const { queue, batch } = entry;
     if (batch.outcome !== undefined) return;
-    queue.failed(error, this.#nowMs);
+    queue.failed(error, this.#nowMs());
     if (queue.failures > this.#options.retries) {
       queue.resetFailures();
       this.#failBatch(entry, error);
@@ -544,7 +544,7 @@ export class Sender {
 
   #backOff(queue: PartitionQueue): void {
     const { options, dependencies } = this.#cluster;
-    queue.notBeforeMs = this.#nowMs + backoffMs(options.backoff, queue.leaderFailures, dependencies.random);
+    queue.notBeforeMs = this.#nowMs() + backoffMs(options.backoff, queue.leaderFailures, dependencies.random);
   }
 
   #acknowledge({ queue, batch }: ProduceEntry, outcome: AcknowledgedBatch): void {
@@ -605,12 +605,12 @@ export class Sender {
     return this.epoch.failure;
   }
 
-  get #hasStateOfFormerCluster(): boolean {
-    return this.epoch.isOfFormerCluster(this.#cluster) || this.#hasFormerSchemaIds;
+  #hasStateOfFormerCluster(): boolean {
+    return this.epoch.isOfFormerCluster(this.#cluster) || this.#hasFormerSchemaIds();
   }
 
   /** A transaction needs no such check, because it fails as a whole. */
-  get #hasFormerSchemaIds(): boolean {
+  #hasFormerSchemaIds(): boolean {
     if (this.schemaGeneration === undefined || this.#options.transactionalId !== undefined) return false;
     return this.schemaGeneration !== this.#cluster.generation;
   }
@@ -625,7 +625,7 @@ export class Sender {
       return false;
     }
     for (const queue of this.#active) if (queue.inFlight.size > 0) return false;
-    if (this.#hasFormerSchemaIds) {
+    if (this.#hasFormerSchemaIds()) {
       this.schemaGeneration = this.#cluster.generation;
       const message = 'the client has moved to another cluster, whose registry has other schema IDs';
       this.failWaiting(
@@ -689,7 +689,7 @@ export class Sender {
       this.#refreshing.delete(topic);
       for (const each of this.#active) {
         if (each.topic !== topic) continue;
-        each.notBeforeMs = Math.max(each.notBeforeMs, this.#nowMs + this.#cluster.options.backoff.firstMs);
+        each.notBeforeMs = Math.max(each.notBeforeMs, this.#nowMs() + this.#cluster.options.backoff.firstMs);
         if (failure !== undefined && this.#endsDelivery(failure))
           this.#failQueue(each, asSluiceError(failure), failingSinceMs);
       }
@@ -701,7 +701,7 @@ export class Sender {
         each.lastFailure = error;
         if (failingSinceMs === Infinity) each.sealOpenBatch();
       }
-      failingSinceMs = Math.min(failingSinceMs, this.#nowMs);
+      failingSinceMs = Math.min(failingSinceMs, this.#nowMs());
     };
     this.#cluster.forgetTopic(topic);
     this.#cluster.topic(topic, { create: this.#options.createTopics, onFailure }).then((topicInfo: TopicInfo) => {
@@ -718,9 +718,9 @@ export class Sender {
     for (const queue of this.#active) {
       if (queue.topic !== name || (partitions[queue.partition]?.leader ?? -1) >= 0) continue;
       queue.lastFailure = brokerError(ErrorCode.LEADER_NOT_AVAILABLE, nameOf(queue));
-      if (this.#options.leaderRetries === Infinity || queue.notBeforeMs > this.#nowMs) continue;
+      if (this.#options.leaderRetries === Infinity || queue.notBeforeMs > this.#nowMs()) continue;
       queue.follow(-1);
-      queue.startFailing(this.#nowMs);
+      queue.startFailing(this.#nowMs());
       if (++queue.leaderFailures > this.#options.leaderRetries)
         this.#failQueue(queue, queue.lastFailure, queue.failingSinceMs);
       else this.#backOff(queue);
@@ -749,7 +749,7 @@ export class Sender {
         broker.failures++;
         this.#cluster.onRetry?.(error);
         const { options, dependencies } = this.#cluster;
-        broker.notBeforeMs = this.#nowMs + backoffMs(options.backoff, broker.failures, dependencies.random);
+        broker.notBeforeMs = this.#nowMs() + backoffMs(options.backoff, broker.failures, dependencies.random);
         this.#markLost(broker);
         this.#recordUnreachable(broker, asSluiceError(error));
         // Partitions of a failed broker get another leader.
@@ -761,8 +761,8 @@ export class Sender {
 
   #markLost(broker: BrokerState): void {
     if (broker.lostMs !== undefined) return;
-    broker.lostMs = this.#nowMs;
-    broker.nextCheckMs = this.#nowMs + this.#cluster.options.backoff.firstMs;
+    broker.lostMs = this.#nowMs();
+    broker.nextCheckMs = this.#nowMs() + this.#cluster.options.backoff.firstMs;
   }
 
   /**
@@ -771,9 +771,9 @@ export class Sender {
    */
   #findNewLeaders(broker: BrokerState, lostMs: number): void {
     const { firstMs, maxMs } = this.#cluster.options.backoff;
-    const elapsedMs = this.#nowMs - lostMs;
+    const elapsedMs = this.#nowMs() - lostMs;
     const delayMs = Math.min(maxMs, Math.max(firstMs, LEADER_CHECK_SHARE * elapsedMs));
-    broker.nextCheckMs = this.#nowMs + Math.max(1, delayMs);
+    broker.nextCheckMs = this.#nowMs() + Math.max(1, delayMs);
     const waiting = [...this.#active].filter(({ leader }) => leader === broker.leader);
     if (waiting.length === 0) {
       broker.lostMs = undefined;
@@ -794,7 +794,7 @@ export class Sender {
   #recordUnreachable({ leader }: BrokerState, error: SluiceError): void {
     for (const queue of this.#active) {
       if (queue.leader !== leader) continue;
-      queue.failed(error, this.#nowMs);
+      queue.failed(error, this.#nowMs());
       if (queue.failures > this.#options.retries) this.#failQueue(queue, error, queue.failingSinceMs);
     }
   }
@@ -811,7 +811,7 @@ export class Sender {
       this.#timer = undefined;
       this.wakeUp();
     };
-    const delayMs = Math.max(1, Math.ceil(atMs - this.#nowMs));
+    const delayMs = Math.max(1, Math.ceil(atMs - this.#nowMs()));
     this.#timer = { atMs, timer: this.#cluster.dependencies.clock.after(delayMs, onTimer) };
   }
 }

@@ -144,7 +144,7 @@ export class Producer<K, V> implements AsyncDisposable {
   }
 
   /** Looks for OpenTelemetry at the first record, because programs often create their producer while modules are loaded. */
-  get #sink(): RecordSink {
+  #sink(): RecordSink {
     if (this.#chosenSink !== undefined) return this.#chosenSink;
     const { tracing, connection } = this.#cluster.options;
     this.#chosenSink = tracing ? tracedProducer(this.#producer, connection.clientId ?? undefined) : this.#producer;
@@ -164,8 +164,8 @@ export class Producer<K, V> implements AsyncDisposable {
         if (receipt === undefined) reject(error);
         else resolve(toReceipt(receipt));
       };
-      if (this.#mayPass(record)) this.#sink.deliver(this.#serialize(record), onDelivery, call);
-      else this.#defer([record], ([copy]) => this.#sink.deliver(this.#serialize(copy!), onDelivery, call), reject);
+      if (this.#mayPass(record)) this.#sink().deliver(this.#serialize(record), onDelivery, call);
+      else this.#defer([record], ([copy]) => this.#sink().deliver(this.#serialize(copy!), onDelivery, call), reject);
     });
     return call?.unlessAborted(sent) ?? sent;
   }
@@ -205,7 +205,7 @@ export class Producer<K, V> implements AsyncDisposable {
           else receipts[index] = toReceipt(receipt);
           if (--left === 0) settle();
         };
-        this.#sink.deliver(serializedRecords[index]!, onDelivery, call);
+        this.#sink().deliver(serializedRecords[index]!, onDelivery, call);
       }
     });
   }
@@ -231,8 +231,8 @@ export class Producer<K, V> implements AsyncDisposable {
   }
 
   #write(record: OutgoingRecord<K, V>, callback: DeliveryCallback | undefined): boolean {
-    if (callback === undefined || callback === null) return this.#sink.write(this.#serialize(record));
-    return this.#sink.write(this.#serialize(record), (error, receipt) =>
+    if (callback === undefined || callback === null) return this.#sink().write(this.#serialize(record));
+    return this.#sink().write(this.#serialize(record), (error, receipt) =>
       callback(error, receipt === undefined ? undefined : toReceipt(receipt)),
     );
   }

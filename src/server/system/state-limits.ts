@@ -128,12 +128,12 @@ export class StateLimit {
     return this.#usedBytes + (this.#count?.() ?? 0);
   }
 
-  get #guaranteedBytes(): number {
+  #guaranteedBytes(): number {
     return this.limitBytes * GUARANTEED_SHARE * (this.#total?.budgetShare ?? 1);
   }
 
   limitFor(priority: Priority): number {
-    const bytes = Math.min(this.limitBytes, Math.max(this.#guaranteedBytes, this.#leftByOthers()));
+    const bytes = Math.min(this.limitBytes, Math.max(this.#guaranteedBytes(), this.#leftByOthers()));
     return bytes * (priority === 'high' ? 1 : LOW_PRIORITY_SHARE);
   }
 
@@ -150,7 +150,7 @@ export class StateLimit {
 
   hasCapacity(bytes: number, priority: Priority): boolean {
     // The guaranteed share does not depend on the other kinds, so the usual request needs no reading of the clock.
-    const guaranteedBytes = this.#guaranteedBytes * LOW_PRIORITY_SHARE;
+    const guaranteedBytes = this.#guaranteedBytes() * LOW_PRIORITY_SHARE;
     return this.usedBytes + bytes <= guaranteedBytes || bytes <= this.freeBytes(priority);
   }
 

@@ -73,12 +73,12 @@ export class BatchTask<K, V> implements Task<ReceivedRecord<K, V>[]>, RecordColl
   }
 
   get isBisecting(): boolean {
-    return this.#size > 1 && this.#size < this.#records.length;
+    return this.#size() > 1 && this.#size() < this.#records.length;
   }
 
   split(): boolean {
-    if (this.#size === 1) return false;
-    this.#ends.push(this.#start + Math.ceil(this.#size / 2));
+    if (this.#size() === 1) return false;
+    this.#ends.push(this.#start + Math.ceil(this.#size() / 2));
     this.#selectRange();
     return true;
   }
@@ -91,7 +91,7 @@ export class BatchTask<K, V> implements Task<ReceivedRecord<K, V>[]>, RecordColl
     return true;
   }
 
-  get #size(): number {
+  #size(): number {
     return this.#ends.at(-1)! - this.#start;
   }
 

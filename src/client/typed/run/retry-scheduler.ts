@@ -30,7 +30,7 @@ export class RetryScheduler {
     this.#probeIntervalMs = Math.min(PROBE_INTERVAL_MS, maxBackoffMs);
   }
 
-  get #isOutage(): boolean {
+  #isOutage(): boolean {
     return this.#failures >= OUTAGE_FAILURES;
   }
 
@@ -53,7 +53,7 @@ export class RetryScheduler {
 
   /** Returns true if this ends an outage. */
   onSuccess(): boolean {
-    const wasOutage = this.#isOutage;
+    const wasOutage = this.#isOutage();
     this.#failures = 0;
     if (wasOutage) this.wakeAll();
     return wasOutage;
@@ -72,25 +72,25 @@ export class RetryScheduler {
       for (let leftMs = retryAtMs - this.#clock.monotonicMs(); mayRetry(); ) {
         await sleeper.sleep(this.#clock, Math.max(0, Math.min(Math.ceil(leftMs), MAX_SLEEP_MS)));
         leftMs = retryAtMs - this.#clock.monotonicMs();
-        if (leftMs <= 0 && isTransient && this.#isOutage) leftMs = this.#claimProbe(sleeper);
+        if (leftMs <= 0 && isTransient && this.#isOutage()) leftMs = this.#claimProbe(sleeper);
         if (leftMs <= 0) return mayRetry();
       }
       return false;
     } finally {
       this.#sleepers.delete(sleeper);
       this.#lastWaitEndedMs = this.#clock.monotonicMs();
-      if (this.#probes.delete(sleeper)) this.#nextProbe?.wake();
+      if (this.#probes.delete(sleeper)) this.#nextProbe()?.wake();
     }
   }
 
-  get #nextProbe(): Sleeper | undefined {
+  #nextProbe(): Sleeper | undefined {
     return this.#probes.values().next().value;
   }
 
   /** Returns how long the retry still has to wait. */
   #claimProbe(sleeper: Sleeper): number {
     this.#probes.add(sleeper);
-    if (this.#nextProbe !== sleeper) return Infinity;
+    if (this.#nextProbe() !== sleeper) return Infinity;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#nextProbeAtMs) return this.#nextProbeAtMs - nowMs;
     this.#nextProbeAtMs = nowMs + this.#probeIntervalMs;

@@ -62,7 +62,7 @@ export class TaskProcessor<Input> {
   async process(task: Task<Input>): Promise<Outcome> {
     const { handler } = this.#parts;
     const { handled } = task;
-    for (handled.calledMs = handled.startedMs; ; handled.calledMs = this.#nowMs) {
+    for (handled.calledMs = handled.startedMs; ; handled.calledMs = this.#nowMs()) {
       const input = task.input();
       try {
         await (this.caller === undefined ? handler(input) : this.caller.run(handled, handler, input));
@@ -82,11 +82,11 @@ export class TaskProcessor<Input> {
     await this.#deadLetters?.close(this.#parts.consumer.handled.isAbandoned ? { timeoutMs: 0 } : {});
   }
 
-  get #nowMs(): number {
+  #nowMs(): number {
     return this.#parts.cluster.dependencies.clock.monotonicMs();
   }
 
-  get #isStopping(): boolean {
+  #isStopping(): boolean {
     const { consumer, isLoopEnding } = this.#parts;
     return consumer.closing.aborted || consumer.failure !== undefined || isLoopEnding();
   }
@@ -134,9 +134,9 @@ export class TaskProcessor<Input> {
     const { handled } = task;
     task.countedFailures = handled.failures = 0;
     handled.calledMs = handled.failure = handled.transientSinceMs = undefined;
-    handled.startedMs = this.#nowMs;
+    handled.startedMs = this.#nowMs();
     if (consumer.budget.isSpent()) await consumer.budget.yield();
-    const decision = consumer.handled.decide(handled, this.#isStopping);
+    const decision = consumer.handled.decide(handled, this.#isStopping());
     return decision === 'start' ? undefined : decision === 'wait' ? 'paused' : 'givenUp';
   }
 
@@ -167,10 +167,10 @@ export class TaskProcessor<Input> {
     // A handler that seeks back before it throws still has to back off.
     const wasSought = isSought(record);
     const mayRetry = (): boolean =>
-      this.#isStopping || record.isRevoked
-        ? consumer.handled.holdsBackCommit(record) && Math.max(retryAtMs, this.#nowMs) <= briefUntilMs
+      this.#isStopping() || record.isRevoked
+        ? consumer.handled.holdsBackCommit(record) && Math.max(retryAtMs, this.#nowMs()) <= briefUntilMs
         : wasSought || !isSought(record);
-    const wasLeaving = this.#isStopping || record.isRevoked;
+    const wasLeaving = this.#isStopping() || record.isRevoked;
     const isDue = await this.scheduler.wait(retryAtMs, true, mayRetry);
     // If the outage ended during the backoff, one immediate attempt saves later records from running twice.
     const getsLastAttempt = !wasLeaving && this.scheduler.hasRecovered && consumer.handled.holdsBackCommit(record);
@@ -180,7 +180,7 @@ export class TaskProcessor<Input> {
   }
 
   #retryAtMs({ failures }: HandledRecord): number {
-    return this.#nowMs + backoffMs(this.#backoff, failures, this.#parts.cluster.dependencies.random);
+    return this.#nowMs() + backoffMs(this.#backoff, failures, this.#parts.cluster.dependencies.random);
   }
 }
 

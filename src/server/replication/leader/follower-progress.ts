@@ -148,14 +148,14 @@ export class FollowerProgress {
   }
 
   wake(): void {
-    const lastMs = this.#restingHeartbeatMs;
+    const lastMs = this.#restingHeartbeatMs();
     this.#heartbeats = undefined;
     this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, lastMs);
     this.#lastFetchMs = Math.max(this.#lastFetchMs, lastMs);
     this.#lastProgressMs = Math.max(this.#lastProgressMs, lastMs);
   }
 
-  get #restingHeartbeatMs(): number {
+  #restingHeartbeatMs(): number {
     return this.#heartbeats?.lastMs ?? NEVER;
   }
 
@@ -172,15 +172,15 @@ export class FollowerProgress {
   isSilent(nowMs: number, silenceMaxMs: number, lastBusyMs = NEVER): boolean {
     const cannotWrite = this.#repeatedFetches > MAX_REPEATED_FETCHES || this.disk?.hangs(silenceMaxMs) === true;
     if (nowMs - lastBusyMs <= silenceMaxMs && !cannotWrite) return false;
-    return nowMs - this.#silentSinceMs > silenceMaxMs + this.#sentBytes / MIN_BYTES_PER_MS;
+    return nowMs - this.#silentSinceMs() > silenceMaxMs + this.#sentBytes / MIN_BYTES_PER_MS;
   }
 
   /**
    * The partitions of a stream queue behind each other. A backlog is only detected after `BACKLOG_MS`, so until then
    * progress on any partition counts.
    */
-  get #silentSinceMs(): number {
-    const ownMs = Math.max(this.#lastProgressMs, this.#restingHeartbeatMs);
+  #silentSinceMs(): number {
+    const ownMs = Math.max(this.#lastProgressMs, this.#restingHeartbeatMs());
     return Math.max(ownMs, Math.min(this.streamProgress?.lastMs ?? NEVER, ownMs + BACKLOG_MS));
   }
 
@@ -190,6 +190,6 @@ export class FollowerProgress {
 
   /** The time since the follower was last caught up. */
   lagMs(nowMs: number): number {
-    return nowMs - Math.max(this.#lastCaughtUpMs, this.#restingHeartbeatMs);
+    return nowMs - Math.max(this.#lastCaughtUpMs, this.#restingHeartbeatMs());
   }
 }

@@ -329,7 +329,7 @@ export class Leadership {
     if (!running.every(({ brokerId }) => cutOff.has(brokerId))) return [];
     let successors = running.filter(({ brokerId }) => this.#inSync.committed.includes(brokerId));
     // An eligible replica (KIP-966) has all committed records too, but could lack hours of acks=1 writes.
-    if (this.#inSync.committed.length === 1 && this.#isMetadataCurrent && this.leaderAckEndOffset <= highWatermark) {
+    if (this.#inSync.committed.length === 1 && this.#isMetadataCurrent() && this.leaderAckEndOffset <= highWatermark) {
       successors = running.filter(
         ({ brokerId, wasInSync }) => wasInSync && this.#state.eligibleLeaderReplicas?.includes(brokerId),
       );
@@ -340,7 +340,7 @@ export class Leadership {
   }
 
   /** The controller's response to a proposal does not include the eligible replicas. */
-  get #isMetadataCurrent(): boolean {
+  #isMetadataCurrent(): boolean {
     return this.#state !== this.#stateFromResponse;
   }
 

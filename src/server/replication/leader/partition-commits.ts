@@ -47,7 +47,7 @@ export class PartitionCommits implements WriteListener {
     this.#environment = environment;
   }
 
-  get #log(): Log {
+  #log(): Log {
     return this.#partition.log;
   }
 
@@ -59,21 +59,21 @@ export class PartitionCommits implements WriteListener {
   advance(): void {
     const leadership = this.#partition.leadership;
     if (leadership === undefined) return;
-    const { endOffset, highWatermark } = this.#log;
+    const { endOffset, highWatermark } = this.#log();
     const replicated =
       leadership.inSync.committed.length < leadership.effectiveMinIsr(this.minInSyncReplicas)
         ? Math.min(leadership.inheritedEndOffset(this.minInSyncReplicas), endOffset)
         : leadership.committedEndOffset(endOffset);
-    const committed = Math.min(replicated, this.#log.committableOffset);
+    const committed = Math.min(replicated, this.#log().committableOffset);
     assert(highWatermark >= this.committedTo, 'the high watermark of a leader never decreases');
     if (committed <= highWatermark) return;
     assert(replicated <= endOffset, 'the high watermark is within the log');
     this.committedTo = committed;
-    const { lastStableOffset } = this.#log;
-    this.#log.updateHighWatermark(committed);
+    const { lastStableOffset } = this.#log();
+    this.#log().updateHighWatermark(committed);
     if (this.#commitWaits !== undefined) this.#commitWaits.reached(committed, this.#checkMinIsr(leadership));
     // The end of a transaction also makes earlier records readable.
-    const endsTransaction = lastStableOffset < highWatermark && this.#log.lastStableOffset > lastStableOffset;
+    const endsTransaction = lastStableOffset < highWatermark && this.#log().lastStableOffset > lastStableOffset;
     const bytes = committed === endOffset && !endsTransaction ? this.#uncommittedBytes : UNKNOWN_BYTES;
     if (committed === endOffset) this.#uncommittedBytes = 0;
     this.#partition.reader.wakeConsumers(bytes);
@@ -81,8 +81,8 @@ export class PartitionCommits implements WriteListener {
 
   /** The leader's epoch begins at the end of the log. Followers may have records of a later epoch than any in this log. */
   beginEpoch(leadership: Leadership, options: { readonly isNewLeader: boolean }): void {
-    if (this.#log.failure === undefined) this.#log.writes.beginEpoch(leadership.state.leaderEpoch);
-    leadership.beginEpoch(this.#log.nextOffset, options);
+    if (this.#log().failure === undefined) this.#log().writes.beginEpoch(leadership.state.leaderEpoch);
+    leadership.beginEpoch(this.#log().nextOffset, options);
     this.#uncommittedBytes = UNKNOWN_BYTES;
     this.#committedWhenWritten = 0;
   }
@@ -103,7 +103,7 @@ export class PartitionCommits implements WriteListener {
       return;
     }
     this.#uncommittedBytes += bytes;
-    this.#writeWaits?.reached(this.#log.endOffset, ErrorCode.NONE);
+    this.#writeWaits?.reached(this.#log().endOffset, ErrorCode.NONE);
     this.#partition.reader.wakeFollowers(bytes);
     this.advance();
   }
@@ -113,7 +113,7 @@ export class PartitionCommits implements WriteListener {
   }
 
   onDropped(): void {
-    const { endOffset } = this.#log;
+    const { endOffset } = this.#log();
     const lost = [this.#writeWaits, this.#commitWaits].flatMap((waits) => waits?.takeAbove(endOffset) ?? []);
     this.#committedWhenWritten = 0;
     const leadership = this.#partition.leadership;
@@ -138,17 +138,17 @@ export class PartitionCommits implements WriteListener {
    * elects one anyway.
    */
   handOver(): void {
-    if (this.#log.failure === undefined) this.#partition.leadership?.leaveIsr(this.minInSyncReplicas);
+    if (this.#log().failure === undefined) this.#partition.leadership?.leaveIsr(this.minInSyncReplicas);
   }
 
   /** See `Leadership.leaveIfUnreachable`. */
   handOverIfUnreachable(cutOff: ReadonlySet<BrokerId>): readonly BrokerId[] {
-    return this.#partition.leadership?.leaveIfUnreachable(cutOff, this.#log) ?? [];
+    return this.#partition.leadership?.leaveIfUnreachable(cutOff, this.#log()) ?? [];
   }
 
   /** See `Leadership.unreplicatedRecords`. */
   get unreplicatedRecords(): number {
-    return this.#partition.leadership?.unreplicatedRecords(this.#log) ?? 0;
+    return this.#partition.leadership?.unreplicatedRecords(this.#log()) ?? 0;
   }
 
   /** Whether acks=all writes are rejected until another replica has caught up. */
@@ -158,8 +158,8 @@ export class PartitionCommits implements WriteListener {
 
   /** The response to a producer with acks=1 for records below `requiredOffset`; undefined until they are written. */
   writeOutcome(requiredOffset: Offset): ErrorCode | undefined {
-    if (this.#log.endOffset >= requiredOffset) return ErrorCode.NONE;
-    if (this.#log.nextOffset < requiredOffset) return ErrorCode.KAFKA_STORAGE_ERROR;
+    if (this.#log().endOffset >= requiredOffset) return ErrorCode.NONE;
+    if (this.#log().nextOffset < requiredOffset) return ErrorCode.KAFKA_STORAGE_ERROR;
     return this.#partition.leadership === undefined ? ErrorCode.NOT_LEADER_OR_FOLLOWER : undefined;
   }
 
@@ -173,9 +173,9 @@ export class PartitionCommits implements WriteListener {
   /** The response to a producer with acks=all for records below `requiredOffset`; undefined until they are committed. */
   commitOutcome(requiredOffset: Offset): ErrorCode | undefined {
     const leadership = this.#partition.leadership;
-    if (this.#log.failure !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR;
+    if (this.#log().failure !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR;
     if (leadership === undefined) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
-    if (this.#log.highWatermark < requiredOffset) return undefined;
+    if (this.#log().highWatermark < requiredOffset) return undefined;
     return this.#checkMinIsr(leadership);
   }
 
@@ -188,7 +188,7 @@ export class PartitionCommits implements WriteListener {
   /** Settles `wait` when `commitOutcome`, which must be undefined now, has a result. */
   awaitCommit(wait: CommitWait): void {
     assert(
-      this.#partition.leadership !== undefined && wait.requiredOffset > this.#log.highWatermark,
+      this.#partition.leadership !== undefined && wait.requiredOffset > this.#log().highWatermark,
       'a leader waits for records that are not committed',
     );
     this.#commitWaits ??= new CommitWaits();
@@ -214,7 +214,7 @@ export class PartitionCommits implements WriteListener {
     const follower = leadership?.follower(brokerId);
     if (leadership === undefined || follower === undefined) return false;
     const before = follower.endOffset;
-    if (!leadership.recordFetch(follower, fetch, brokerEpoch, this.#log, this.minInSyncReplicas)) return false;
+    if (!leadership.recordFetch(follower, fetch, brokerEpoch, this.#log(), this.minInSyncReplicas)) return false;
     if (follower.endOffset !== before) {
       this.#partition.reader.noteChange();
       this.advance();
@@ -225,7 +225,7 @@ export class PartitionCommits implements WriteListener {
 
   /** A replication stream reports that a follower has all records below `endOffset`. */
   recordAcknowledgement(follower: FollowerProgress, endOffset: Offset, startOffset: Offset, nowMs: number): void {
-    const isBusy = follower.recordAcknowledgement(endOffset, startOffset, this.#log.endOffset, nowMs);
+    const isBusy = follower.recordAcknowledgement(endOffset, startOffset, this.#log().endOffset, nowMs);
     if (isBusy) this.#environment.busyFollowers.record(follower.brokerId, nowMs);
     this.advance();
     this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);
@@ -238,10 +238,11 @@ export class PartitionCommits implements WriteListener {
    */
   checkFollowers({ wasStalled = false } = {}): boolean {
     const leadership = this.#partition.leadership;
-    if (leadership === undefined || leadership.followers.length === 0 || this.#log.failure !== undefined) return false;
-    if (this.#log.writer?.isStalled) this.handOver();
-    if (this.#deletionWaits?.isEmpty !== false && leadership.isIdle(this.#log)) return false;
-    leadership.maybeShrinkIsr(this.#log, { wasStalled, minInSyncReplicas: this.minInSyncReplicas });
+    if (leadership === undefined || leadership.followers.length === 0 || this.#log().failure !== undefined)
+      return false;
+    if (this.#log().writer?.isStalled) this.handOver();
+    if (this.#deletionWaits?.isEmpty !== false && leadership.isIdle(this.#log())) return false;
+    leadership.maybeShrinkIsr(this.#log(), { wasStalled, minInSyncReplicas: this.minInSyncReplicas });
     this.advance();
     this.#deletionWaits?.reached(this.lowWatermark, ErrorCode.NONE);
     return true;
@@ -255,7 +256,7 @@ export class PartitionCommits implements WriteListener {
   }
 
   #takeOffsets(leaderHighWatermark: Offset, leaderStartOffset: Offset): void {
-    const log = this.#log;
+    const log = this.#log();
     const before = log.highWatermark;
     const { startOffset, endOffset } = log;
     const highWatermark = Math.max(before, Math.min(leaderHighWatermark, endOffset), startOffset);
@@ -273,19 +274,19 @@ export class PartitionCommits implements WriteListener {
    * is on disk and the followers have deleted the records too.
    */
   async deleteRecords(offset: Offset, timeoutMs: number): Promise<{ errorCode: ErrorCode; lowWatermark: Offset }> {
-    const rejection = this.#advanceStartOffset(offset === -1 ? this.#log.highWatermark : offset);
+    const rejection = this.#advanceStartOffset(offset === -1 ? this.#log().highWatermark : offset);
     if (rejection !== ErrorCode.NONE) return { errorCode: rejection, lowWatermark: -1 };
-    const { startOffset } = this.#log;
-    if (!(await this.#log.maintenance.persistStartOffset()))
+    const { startOffset } = this.#log();
+    if (!(await this.#log().maintenance.persistStartOffset()))
       return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, lowWatermark: -1 };
     return { errorCode: await this.#untilDeleted(startOffset, timeoutMs), lowWatermark: this.lowWatermark };
   }
 
   #advanceStartOffset(offset: Offset): ErrorCode {
-    const { compactPolicy, deletePolicy, policy } = this.#log.config;
+    const { compactPolicy, deletePolicy, policy } = this.#log().config;
     if (this.#partition.leadership === undefined) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (compactPolicy && !deletePolicy && policy.restoreId === undefined) return ErrorCode.POLICY_VIOLATION;
-    return offset < 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : this.#log.maintenance.advanceStartOffset(offset);
+    return offset < 0 ? ErrorCode.OFFSET_OUT_OF_RANGE : this.#log().maintenance.advanceStartOffset(offset);
   }
 
   /** Waits until no replica on an active broker has records below `requiredOffset`. */
@@ -308,7 +309,7 @@ export class PartitionCommits implements WriteListener {
 
   /** The lowest log start offset of all replicas on active brokers, as far as the leader knows. */
   get lowWatermark(): Offset {
-    let lowest = this.#log.startOffset;
+    let lowest = this.#log().startOffset;
     for (const { brokerId, startOffset } of this.#partition.leadership?.followers ?? []) {
       if (startOffset < lowest && this.#environment.brokers.isActive(brokerId)) lowest = startOffset;
     }

@@ -33,12 +33,12 @@ export class DirectoryFile implements FileHandle {
   }
 
   /** The underlying handle, or undefined while writes to the file are pending. */
-  get #current(): FileHandle | undefined {
+  #current(): FileHandle | undefined {
     return this.known.edits.length === 0 ? this.direct : undefined;
   }
 
   get fd(): number {
-    return this.#current?.fd ?? -1;
+    return this.#current()?.fd ?? -1;
   }
 
   size(): number {
@@ -46,7 +46,7 @@ export class DirectoryFile implements FileHandle {
   }
 
   readSync(target: Uint8Array, position: number): number {
-    return this.#current?.readSync(target, position) ?? this.known.readAfterEdits(this.direct, target, position);
+    return this.#current()?.readSync(target, position) ?? this.known.readAfterEdits(this.direct, target, position);
   }
 
   read(target: Uint8Array, position: number): Promise<number> {
@@ -54,7 +54,7 @@ export class DirectoryFile implements FileHandle {
   }
 
   async #readInThread(target: Uint8Array, position: number): Promise<number> {
-    const file = this.#current;
+    const file = this.#current();
     if (file === undefined) return this.readSync(target, position);
     const call = { kind: 'read', file, position, length: target.length } as const;
     const bytes = (await this.#owner.background.run('read', undefined, () => call)) as Uint8Array;
@@ -63,7 +63,7 @@ export class DirectoryFile implements FileHandle {
   }
 
   async readAhead(position: number, length: number): Promise<void> {
-    const file = this.#current;
+    const file = this.#current();
     if (file === undefined) return;
     if (!this.#owner.usesThreads) await readAhead(file, position, length);
     else await this.#owner.background.run('read', undefined, () => ({ kind: 'readAhead', file, position, length }));

@@ -25,27 +25,27 @@ export class LogSpace {
 
   /** Whether the disk had no space for this log's records at the last check or write. */
   get isFull(): boolean {
-    return this.#log.diskSpace?.isFull === true && !this.#usesReserve;
+    return this.#log.diskSpace?.isFull === true && !this.#usesReserve();
   }
 
   /** Whether there is space for the batches that the reserve claim covers. */
   get allowsClaimedWrites(): boolean {
-    return !this.isFull || this.#hasClaimedReserve;
+    return !this.isFull || this.#hasClaimedReserve();
   }
 
   /** Check again before staged batches are written: the reserve that a full disk releases is not meant for them. */
   allows(batches: Buffer): boolean {
-    if (this.#usesReserve || this.#log.diskSpace?.isAvailable() !== false) return true;
-    return this.#hasClaimedReserve && this.#claim.covers(batches);
+    if (this.#usesReserve() || this.#log.diskSpace?.isAvailable() !== false) return true;
+    return this.#hasClaimedReserve() && this.#claim.covers(batches);
   }
 
-  get #hasClaimedReserve(): boolean {
+  #hasClaimedReserve(): boolean {
     const { diskSpace, config } = this.#log;
     return this.#claim.appliesTo(config) && diskSpace?.hasReserveFor?.(this.#claim.use) === true;
   }
 
   /** Whether the disk is full, but the topic's policy lets all its records use the reserve. */
-  get #usesReserve(): boolean {
+  #usesReserve(): boolean {
     const { diskSpace, config } = this.#log;
     return Boolean(diskSpace?.isFull && config.policy.usesDiskReserve && diskSpace.hasReserveFor?.('append'));
   }

@@ -112,7 +112,7 @@ export class LogWrites implements JobOwner {
       time !== 'now' &&
       (this.thread.isNeededFor(this.#staged.sizeBytes + bytes.length) || this.blocked !== undefined)
     ) {
-      if (this.#isOverflowing)
+      if (this.#isOverflowing())
         return rejectAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records are waiting to be written to disk');
       this.thread.weight = time === 'soon' ? REPLICATION_WEIGHT : 1;
       this.#stage(bytes, lastOffset, maxTimestamp);
@@ -131,7 +131,7 @@ export class LogWrites implements JobOwner {
   }
 
   /** Backpressure does not apply to a stalled disk or a blocked log, so these limits bound their staged batches. */
-  get #isOverflowing(): boolean {
+  #isOverflowing(): boolean {
     const writer = this.#log.writer!;
     return (
       (writer.isFull && writer.isStalled) || (this.blocked !== undefined && this.#staged.sizeBytes > MAX_BLOCKED_BYTES)

@@ -45,13 +45,13 @@ export class SegmentGaps {
     this.#files = storedGapLimits(fileNames);
   }
 
-  get #stored(): Offset | undefined {
+  #stored(): Offset | undefined {
     return this.#files.at(-1);
   }
 
   /** Whether the log has the marker file. If so, a gap that is not `isKnown` means lost records. */
   get isRecorded(): boolean {
-    return this.#stored !== undefined;
+    return this.#stored() !== undefined;
   }
 
   /** Whether anything suggests that the log was compacted, here or by another replica. */
@@ -61,11 +61,11 @@ export class SegmentGaps {
 
   /** Whether a gap before the segment at `baseOffset` is known to be legitimate. */
   isKnown(baseOffset: Offset): boolean {
-    return baseOffset <= this.#limit;
+    return baseOffset <= this.#limit();
   }
 
-  get #limit(): Offset {
-    const recorded = this.#stored ?? (this.mayBeCompacted ? this.#inheritedTo : 0);
+  #limit(): Offset {
+    const recorded = this.#stored() ?? (this.mayBeCompacted ? this.#inheritedTo : 0);
     return Math.max(recorded, this.#log.compaction.cleanedTo ?? 0);
   }
 
@@ -110,7 +110,7 @@ export class SegmentGaps {
     const { baseOffset } = this.#log.segments.active;
     // After a truncation, both limits can be too high.
     this.#inheritedTo = Math.min(this.#inheritedTo, baseOffset);
-    if (this.isRecorded || this.mayBeCompacted) this.#storeNow(Math.min(this.#limit, baseOffset));
+    if (this.isRecorded || this.mayBeCompacted) this.#storeNow(Math.min(this.#limit(), baseOffset));
   }
 
   #leavesGap(baseOffset: Offset): boolean {
@@ -124,8 +124,8 @@ export class SegmentGaps {
   /** Call before compaction replaces the segments below `offset`, which must be durable. Rejects with the I/O error. */
   async allowBelow(offset: Offset): Promise<void> {
     const { fileSystem } = this.#log;
-    const limit = Math.max(this.#limit, offset);
-    if (limit === this.#stored) return;
+    const limit = Math.max(this.#limit(), offset);
+    if (limit === this.#stored()) return;
     await fileSystem.replaceFileAsync(this.#path(limit), Buffer.alloc(0));
     // A roll may have stored another limit meanwhile.
     this.#files = [...new Set([...this.#files, limit])].sort((left, right) => left - right);
@@ -133,7 +133,7 @@ export class SegmentGaps {
   }
 
   #storeNow(limit: Offset): void {
-    const stored = this.#stored;
+    const stored = this.#stored();
     if (limit === stored) return;
     const { fileSystem, partitionDirectory } = this.#log;
     for (const lower of this.#files.slice(0, -1)) fileSystem.remove(this.#path(lower));

@@ -60,21 +60,21 @@ class WorkerWriteThread implements WriteThread {
     this.#count = jobs.length;
     this.#ownCount = 0;
     this.#isSubmitted = false;
-    if (this.#writesHere) systemClock.afterTurn(this.#writeSlice);
+    if (this.#writesHere()) systemClock.afterTurn(this.#writeSlice);
     else this.#submit();
   }
 
-  get #writesHere(): boolean {
+  #writesHere(): boolean {
     if (!this.#writesWhileStarting || this.#worker === undefined) return false;
     return Atomics.load(this.#round.counters, Counter.hasStarted) === 0;
   }
 
   readonly #writeSlice = (): void => {
     if (this.#isSubmitted) return;
-    for (let spentMs = 0; spentMs < SLICE_MS && this.#ownCount < this.#count && this.#writesHere; ) {
+    for (let spentMs = 0; spentMs < SLICE_MS && this.#ownCount < this.#count && this.#writesHere(); ) {
       spentMs += this.#round.perform(this.#ownCount++);
     }
-    if (this.#ownCount < this.#count && this.#writesHere) systemClock.afterTurn(this.#writeSlice);
+    if (this.#ownCount < this.#count && this.#writesHere()) systemClock.afterTurn(this.#writeSlice);
     else this.#submit();
     this.#report();
   };
@@ -107,19 +107,19 @@ class WorkerWriteThread implements WriteThread {
     this.#hasNewMemory = true;
   }
 
-  get #finishedCount(): number {
+  #finishedCount(): number {
     return (Atomics.load(this.#round.counters, Counter.finished) - this.#first + this.#ownCount) | 0;
   }
 
   #finishHere(): void {
-    for (let index = this.#finishedCount; index < this.#count; index++) {
+    for (let index = this.#finishedCount(); index < this.#count; index++) {
       this.#round.perform(index);
       Atomics.add(this.#round.counters, Counter.finished, 1);
     }
   }
 
   #report(): void {
-    const isFinished = this.#finishedCount === this.#count;
+    const isFinished = this.#finishedCount() === this.#count;
     // An idle thread does not keep the process alive.
     if (isFinished) this.#worker?.unref();
     if (isFinished && this.#isClosed) void this.#worker?.terminate();
@@ -127,13 +127,13 @@ class WorkerWriteThread implements WriteThread {
   }
 
   resultOf(index: number): JobResult | undefined {
-    return index < this.#finishedCount ? this.#round.resultOf(index) : undefined;
+    return index < this.#finishedCount() ? this.#round.resultOf(index) : undefined;
   }
 
   wait(index: number, timeoutMs: number): void {
     const { counters } = this.#round;
     if (!this.#isSubmitted) this.#submit();
-    for (let finished = this.#finishedCount; finished <= index; finished = this.#finishedCount) {
+    for (let finished = this.#finishedCount(); finished <= index; finished = this.#finishedCount()) {
       const counted = (this.#first + finished - this.#ownCount) | 0;
       if (Atomics.wait(counters, Counter.finished, counted, timeoutMs) === 'timed-out') return;
     }
@@ -142,6 +142,6 @@ class WorkerWriteThread implements WriteThread {
   close(): void {
     this.#isClosed = true;
     this.#worker?.unref();
-    if (this.#finishedCount === this.#count) void this.#worker?.terminate();
+    if (this.#finishedCount() === this.#count) void this.#worker?.terminate();
   }
 }
