@@ -12,6 +12,8 @@ const { json } = require('node:stream/consumers');
 const { setTimeout: sleep } = require('node:timers/promises');
 
 const POLL_INTERVAL_MS = 1000;
+/** Kubernetes updates the status after each patch, which often makes `returnOwnership` conflict. Helm can fail until it succeeds. */
+const CONFLICT_RETRY_MS = 5;
 const REQUEST_TIMEOUT_MS = 10_000;
 const FIELD_MANAGER = 'sluice-rollout';
 const [namespace, name, credentials = '/var/run/secrets/kubernetes.io/serviceaccount'] = process.argv.slice(1);
@@ -107,17 +109,21 @@ async function main() {
   // Makes `helm --wait` fail if the controller cannot do its job.
   let isReady = false;
   http.createServer((_, response) => response.writeHead(isReady ? 200 : 503).end()).listen(process.env.READINESS_PORT);
-  for (let lastFailure; ; await sleep(POLL_INTERVAL_MS)) {
+  for (let lastFailure; ; ) {
     try {
       await reconcile();
       isReady = true;
       lastFailure = undefined;
     } catch ({ message, isConflict }) {
-      if (isConflict) continue;
+      if (isConflict) {
+        await sleep(CONFLICT_RETRY_MS);
+        continue;
+      }
       isReady = false;
       if (message !== lastFailure) console.error(`Rollouts of ${name} are paused: ${message}`);
       lastFailure = message;
     }
+    await sleep(POLL_INTERVAL_MS);
   }
 }
 
