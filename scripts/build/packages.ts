@@ -27,7 +27,7 @@ export const FULL_ENTRIES: Entries = {
 /** Threads and processes, which `fileBeside` finds by their name. Those of one row load the same part of the broker's code. */
 export const WORKERS: Readonly<Record<string, readonly string[]>> = {
   files: ['server/system/file-threads/file-worker'],
-  // Records wait while it starts, so it must not load the native library of the other.
+  // Records wait while it starts, so it must not load the native library at startup, as the file worker does.
   writes: ['server/system/file-threads/write-worker'],
   jobs: [
     'server/storage/cleaner/cleaning-worker',

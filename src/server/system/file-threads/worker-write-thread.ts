@@ -3,7 +3,7 @@
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { queueMicrotask, systemClock } from '../../../common/base/clock.ts';
-import { installedPath } from '../process/installation.ts';
+import { installedPath, openInstallation } from '../process/installation.ts';
 import { Counter, WriteRound } from './write-round.ts';
 import type { FileJob, JobResult, StartWriteThread, WriteThread, WriteThreadOptions } from './write-thread.ts';
 
@@ -36,6 +36,7 @@ class WorkerWriteThread implements WriteThread {
     // The worker's file has the same extension as this one: `.ts` when run from source, `.js` when built.
     const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
     const workerData = { directory, table: this.#round.table };
+    openInstallation();
     try {
       this.#worker = new Worker(installedPath(fileURLToPath(new URL(`./write-worker${extension}`, import.meta.url))), {
         workerData,

@@ -5,6 +5,7 @@
 import { ftruncateSync, utimesSync, writeSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { getSystemErrorName } from 'node:util';
+import type { Preallocate } from './preallocate.ts';
 import { type FileJob, type JobResult, MAX_ROUND_JOBS } from './write-thread.ts';
 
 export const Counter = {
@@ -27,6 +28,8 @@ export class WriteRound {
   readonly table: SharedArrayBuffer;
   readonly counters: Int32Array;
   bytes: Buffer = Buffer.alloc(0);
+  /** Set only in the writer thread. */
+  preallocate: Preallocate | undefined;
   readonly #directory: string;
   readonly #fields: Float64Array;
 
@@ -84,6 +87,7 @@ export class WriteRound {
       const at = fields[row + Field.at]!;
       const length = fields[row + Field.length]!;
       const position = fields[row + Field.position]!;
+      if (kind === Kind.append) this.preallocate?.(fd, position, length);
       for (let done = 0; done < length; ) done += writeSync(fd, this.bytes, at + done, length - done, position + done);
     }
   }

@@ -1,12 +1,16 @@
 /** The thread of `WorkerWriteThread`. It has no events, and sleeps until the counter of submitted jobs changes. */
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
+import { keepInstallationInThread } from '../process/installation.ts';
+import { preallocatorFor } from './preallocate.ts';
 import { Counter, WriteRound } from './write-round.ts';
 
 /** A quick job is reported with the rest of its round, because each report wakes the event loop. */
 const MAX_UNREPORTED_MS = 1;
 
+keepInstallationInThread();
 const port = parentPort!;
 const round = new WriteRound(workerData.directory, workerData.table);
+round.preallocate = preallocatorFor(workerData.directory);
 const { counters } = round;
 Atomics.store(counters, Counter.hasStarted, 1);
 

@@ -4,8 +4,8 @@
  * failures as negative errno values and do not throw. A call takes about 0.3 µs, a page probe 0.5 µs.
  */
 import { close, closeSync, openSync } from 'node:fs';
-import { endianness, release } from 'node:os';
-import { loadKoffi } from '../../../common/base/process/load-package.ts';
+import { release } from 'node:os';
+import { type Koffi, type NativeFunction, openFfi } from './ffi.ts';
 
 export interface Libc {
   /**
@@ -89,30 +89,9 @@ const FLOCK_AT = 64;
 const FLOCK_PID_AT = FLOCK_AT + 24;
 const WORD = 0x1_0000_0000;
 
-/** The part of koffi that is used here; its own types are `any`. */
-interface Koffi {
-  load(path: null): { func(name: string, result: string, parameters: readonly string[]): NativeFunction };
-  alloc(type: string, length: number): unknown;
-  address(pointer: unknown): bigint;
-  view(pointer: unknown, length: number): ArrayBuffer;
-  errno(): number;
-}
-interface NativeFunction {
-  (...values: number[]): number | bigint;
-  async(...values: [...number[], (error: unknown, result: number) => void]): void;
-}
-
 /** Binds the system calls. Returns undefined if that is impossible, or if `ffi` is false. */
-export function openLibc(options: { ffi?: boolean } = {}): Libc | undefined {
-  if (options.ffi === false || process.platform !== 'linux' || endianness() !== 'LE') return undefined;
-  if (!['x64', 'arm64', 'riscv64', 'loong64'].includes(process.arch)) return undefined;
-  try {
-    return bind(loadKoffi() as Koffi);
-  } catch {
-    // koffi is not installed or was built for another C library. Callers use their portable alternative, and the broker
-    // logs at startup which one is in use.
-    return undefined;
-  }
+export function openLibc({ ffi = true }: { ffi?: boolean } = {}): Libc | undefined {
+  return openFfi(bind, ffi);
 }
 
 function bind(koffi: Koffi): Libc {
@@ -241,4 +220,4 @@ function reportsFailedWrites(kernel: string): boolean {
   return major > 5 || (major === 5 && minor >= 8);
 }
 
-export const libc: Libc | undefined = openLibc({ ffi: process.env['SLUICE_NO_FFI'] !== '1' });
+export const libc: Libc | undefined = openFfi(bind);
