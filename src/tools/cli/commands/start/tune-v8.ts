@@ -10,6 +10,9 @@ const FLAGS = [
   // small Produce request takes about a fifth more CPU time.
   '--max-inlined-bytecode-size=900',
   '--max-inlined-bytecode-size-cumulative=3000',
+  // Functions up to this size are inlined even when that budget is spent. The default of 27 bytes excludes the accessors of batch
+  // headers, which costs another 5%.
+  '--max-inlined-bytecode-size-small=100',
 ];
 
 /**
