@@ -96,6 +96,8 @@ export class RecordDelivery<R> {
   /** When the program last asked for a record; undefined if the clock was not read then. */
   #lastCallMs: number | undefined;
   #clockReadMs = -Infinity;
+  /** The latest clock reading, against which the turns of partitions are measured. */
+  #turnClockMs = -Infinity;
   #callsWithoutClock = 0;
 
   constructor({ clock, log, budget, fetcher, assigned }: DeliveryParts, make: MakeRecord<R>) {
@@ -129,7 +131,7 @@ export class RecordDelivery<R> {
     }
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#clockReadMs < 1) this.#callsWithoutClock = RECORDS_PER_CLOCK_READING - 1;
-    this.#clockReadMs = nowMs;
+    this.#clockReadMs = this.#turnClockMs = nowMs;
     this.#lastCallMs = nowMs;
     return this.#budget.isSpent(nowMs);
   }
@@ -437,9 +439,9 @@ export class RecordDelivery<R> {
    * another position.
    */
   #currentBatch(): BatchInDelivery | undefined {
-    const nowMs = this.isWaiting ? this.#clock.monotonicMs() : this.#clockReadMs;
+    if (this.isWaiting) this.#turnClockMs = this.#clock.monotonicMs();
     for (;;) {
-      this.#open ??= this.#takeResumed() ?? this.#takeFetched(nowMs);
+      this.#open ??= this.#takeResumed() ?? this.#takeFetched();
       const open = this.#open;
       if (open === undefined) return undefined;
       if (open.assigned.isRevoked || open.assigned.position !== open.position) {
@@ -451,7 +453,7 @@ export class RecordDelivery<R> {
         this.#pausedBatches.push(open);
         this.#open = undefined;
       } else if (
-        !claimTurn(open.position, nowMs) &&
+        !claimTurn(open.position, this.#turnClockMs) &&
         open.cursor !== undefined &&
         open.inProgress.next <= open.batch.lastOffset
       ) {
@@ -489,7 +491,8 @@ export class RecordDelivery<R> {
     return at < 0 ? undefined : this.#pausedBatches.splice(at, 1)[0];
   }
 
-  #takeFetched(nowMs: number): BatchInDelivery | undefined {
+  #takeFetched(): BatchInDelivery | undefined {
+    const nowMs = this.#turnClockMs;
     for (;;) {
       const found = this.#fetcher.takeInTurn(nowMs);
       if (found === undefined) return undefined;

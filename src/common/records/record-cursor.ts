@@ -7,6 +7,8 @@
  *
  * All integers are zigzag varints, and a length of -1 means null. A header has key length, key, value length and value.
  */
+// The global `Buffer` is a getter, which would run for every record.
+import { Buffer } from 'node:buffer';
 import { type Int64, wrapInt64 } from '../base/bytes/int64.ts';
 import type { Offset, Timestamp } from '../base/units.ts';
 import { MalformedMessage } from '../protocol/message-errors.ts';
