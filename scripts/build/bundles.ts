@@ -5,6 +5,7 @@ import { projectRoot } from '../../test/harness/system/paths.ts';
 import { dist, importPath, sourceOf } from './files.ts';
 import { CLIENT_ENTRIES, type Entries, FULL_ENTRIES, SOURCES, TRACED_FILES, WORKERS } from './packages.ts';
 import { compact, includePackages, includePackagesAsFiles, isExternal, movable, packageOf } from './plugins.ts';
+import { preloadHooks } from './preload-hooks.ts';
 import { startChunks } from './start-chunks.ts';
 
 /** All CommonJS code of `sluice`: the command, the entry points and the workers. */
@@ -64,12 +65,17 @@ function sharedCode(): BuildOptions {
   const workers = Object.values(WORKERS).flatMap((paths) => paths.map((path) => [basename(path), path]));
   const users = { client: Object.values(CLIENT_ENTRIES), ...WORKERS, broker: [embedded] };
   const { plugin, groups } = startChunks([program, start], users);
-  return commonjs(CODE, { ...FULL_ENTRIES, ...Object.fromEntries(workers), program, embedded }, [plugin], {
-    // Code from a cache cannot use `import()`, and system/process/installation.ts redirects only `require`.
-    dynamicImportInCjs: false,
-    intro: ({ modules }) => (Object.values(modules).some(({ code }) => code?.includes('Buffer')) ? LOCAL_BUFFER : ''),
-    codeSplitting: { groups: [...groups, LIBRARY_FILES] },
-  });
+  return commonjs(
+    CODE,
+    { ...FULL_ENTRIES, ...Object.fromEntries(workers), program, embedded },
+    [plugin, preloadHooks],
+    {
+      // Code from a cache cannot use `import()`, and system/process/installation.ts redirects only `require`.
+      dynamicImportInCjs: false,
+      intro: ({ modules }) => (Object.values(modules).some(({ code }) => code?.includes('Buffer')) ? LOCAL_BUFFER : ''),
+      codeSplitting: { groups: [...groups, LIBRARY_FILES] },
+    },
+  );
 }
 
 function commonjs(dir: string, entries: Entries, plugins: Plugin[] = [], output: OutputOptions = {}): BuildOptions {

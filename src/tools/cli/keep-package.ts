@@ -6,7 +6,7 @@ import type { Logger } from '../../common/base/logging/logger.ts';
 import { openFileLimit } from '../../server/storage/directories/process-limits.ts';
 import { disk } from '../../server/system/files/disk.ts';
 import { installedPath, keepInstallation, runningNode } from '../../server/system/process/installation.ts';
-import { packageFile } from './package-file.ts';
+import { isBundled, packageFile } from './package-file.ts';
 
 /** The descriptors that the package may hold, as a fraction of the limit for log files. Connections need the rest. */
 const MAX_SHARE_OF_OPEN_FILES = 1 / 4;
@@ -15,7 +15,7 @@ let mainFile: string | undefined;
 
 export function keepPackage(logger: Logger): void {
   // Only the bundle loads everything with `require`. On Windows, open files would make the upgrade fail.
-  if (import.meta.dirname !== packageFile('dist/bundle/cli') || process.platform === 'win32') return;
+  if (!isBundled() || process.platform === 'win32') return;
   mainFile = packageFile('dist/bundle/cli/main.js');
   keepInstallation({
     root: resolve(packageFile('')),

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { installedPath } from '../../server/system/process/installation.ts';
 
@@ -5,4 +6,9 @@ import { installedPath } from '../../server/system/process/installation.ts';
 export function packageFile(path: string): string {
   const root = import.meta.url.endsWith('/package-file.js') ? '../../../..' : '../../..';
   return installedPath(fileURLToPath(new URL(`${root}/${path}`, import.meta.url)));
+}
+
+/** Whether this code runs from the package's CommonJS bundle. */
+export function isBundled(): boolean {
+  return import.meta.dirname.endsWith(join('dist', 'bundle', 'cli'));
 }

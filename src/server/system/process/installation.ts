@@ -179,11 +179,22 @@ function redirectRequire(files: OpenFiles): void {
     if (isBuiltin(id) || !this.filename || !files.descriptors.has(originalOf(this.filename)))
       return load.call(this, id);
     const key = `${this.filename}\0${id}`;
-    const loader = loaders.get(key) ?? moduleAt(installedPath(this.filename), this);
+    const loader =
+      loaders.get(key) ??
+      (isSiblingInPlace(files, this.filename, id) ? this : moduleAt(installedPath(this.filename), this));
     const exports = load.call(loader, id);
     loaders.set(key, loader);
     return exports;
   } as typeof load;
+}
+
+/** Checking the whole installation takes milliseconds. A bundle file needs only its own check, because its imports get theirs. */
+function isSiblingInPlace({ inodes, copy }: OpenFiles, importer: string, id: string): boolean {
+  if (copy !== '' || !id.startsWith('./') || location === undefined || !importer.startsWith(location.folder))
+    return false;
+  const path = join(dirname(importer), id);
+  const inode = inodes.get(path);
+  return inode !== undefined && isInPlace({ inodes: new Map([[path, inode]]), links: [], copy });
 }
 
 /** A module that looks for others as if its file were at `path`. */
@@ -198,7 +209,7 @@ function originalOf(path: string): string {
   return path.replace(OWN_COPY, '');
 }
 
-function isInPlace({ inodes, links, copy }: OpenFiles): boolean {
+function isInPlace({ inodes, links, copy }: Omit<OpenFiles, 'descriptors'>): boolean {
   try {
     for (const [path, inode] of inodes) {
       const { ino } = statSync(copy + path);

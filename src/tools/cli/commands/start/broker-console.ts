@@ -14,7 +14,6 @@ import { consoleSettings } from '../../../../server/http/settings.ts';
 import type { BrokerStatus } from '../../../../server/node/http/broker-status.ts';
 import type { NodeConsole } from '../../../../server/node/http/node-http.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
-import { TurnBudget } from '../../../../server/system/scheduling/turn-budget.ts';
 import type { KnownTopics } from '../../../console/history/cluster-sampler.ts';
 import type { History } from '../../../console/history/history.ts';
 import type { WebConsole } from '../../../console/web-console.ts';
@@ -113,7 +112,7 @@ export class BrokerConsole implements NodeConsole {
     };
     const fileSystem = this.#status.services?.logs.fileSystem ?? disk;
     const dependencies = { ...systemDependencies, fileSystem, logger: this.#logger };
-    this.#history ??= loadHistoryModule()
+    this.#history ??= import('../../../console/history/cluster-history.ts')
       .then(({ brokerHistory }) => brokerHistory(this.#status, publish, dependencies, this.#topicsAtStart))
       .catch((error: unknown) => {
         this.#logger.warn("Cannot open the console's metrics history", { reason: messageOf(error) });
@@ -121,17 +120,4 @@ export class BrokerConsole implements NodeConsole {
       });
     return this.#history;
   }
-}
-
-/** Compiling the history and the client that it uses in one go would block the event loop for 50 to 100 ms. */
-async function loadHistoryModule(): Promise<typeof import('../../../console/history/cluster-history.ts')> {
-  const nextSlice = () => TurnBudget.of(systemClock).next('loading the metrics history');
-  await nextSlice();
-  await import('../../../../client/cluster/cluster.ts');
-  await nextSlice();
-  await import('../../../../client/consumer/fetcher.ts');
-  await nextSlice();
-  await import('../../../../client/public/admin/admin.ts');
-  await nextSlice();
-  return import('../../../console/history/cluster-history.ts');
 }

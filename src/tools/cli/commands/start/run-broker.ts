@@ -3,6 +3,7 @@
 import { systemClock } from '../../../../common/base/clock.ts';
 import { formatEndpoint } from '../../../../common/base/endpoint.ts';
 import { createLogger, type Logger, type LogLevel } from '../../../../common/base/logging/logger.ts';
+import { loadIsal } from '../../../../common/records/crc32c.ts';
 import { createTopicsThrough } from '../../../../server/broker/membership/controller-requests.ts';
 import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
 import { parseInitialTopics } from '../../../../server/config/container/initial-topics.ts';
@@ -16,12 +17,14 @@ import { disk } from '../../../../server/system/files/disk.ts';
 import { saveCodeCache } from '../../../../server/system/process/code-cache.ts';
 import { limitGarbage } from '../../../../server/system/process/garbage-limit.ts';
 import { openInstallation } from '../../../../server/system/process/installation.ts';
+import { preloadLazyImports } from '../../../../server/system/process/lazy-imports.ts';
 import { libc } from '../../../../server/system/process/libc.ts';
 import { MIN_BROKER_BYTES, memoryLimits } from '../../../../server/system/process/memory-limits.ts';
 import { ExitCode } from '../../exit-codes.ts';
 import { keepPackage } from '../../keep-package.ts';
 import { colours } from '../../output/colours.ts';
 import { printMessage, reportError } from '../../output/output.ts';
+import { isBundled } from '../../package-file.ts';
 import { stateDirectory } from '../../state-directory.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import { BrokerConsole } from './broker-console.ts';
@@ -117,6 +120,9 @@ export async function runBroker(
   });
   saveCodeCache();
   tuneV8();
+  if (isBundled()) preloadLazyImports(import.meta.dirname, systemClock);
+  // Otherwise, the first burst of records would wait while the library is read from disk.
+  loadIsal();
   void libc?.growDescriptorTable(openFileLimit(disk));
   const topics = options.container === true ? parseInitialTopics(process.env) : [];
   if (typeof topics !== 'string' && topics.length > 0) {
