@@ -108,6 +108,11 @@ export function keepInstallationInThread(): void {
   if (kept !== undefined) redirectRequire(kept);
 }
 
+/** Undefined if this process does not keep the file open. */
+export function keptDescriptor(path: string): number | undefined {
+  return kept?.descriptors.get(path);
+}
+
 /** Where a child process finds the version of this one. Undefined if this one does not keep its files. */
 export function keptPackage(): KeptPackage | undefined {
   return location && { root: installedPath(location.root), folder: installedPath(location.folder) };

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { promises, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
@@ -7,7 +7,7 @@ import { setImmediate } from 'node:timers/promises';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { makeTemporaryDirectory } from '../files/temporary-directory.ts';
 import { SLICE_MS } from '../scheduling/turn-budget.ts';
-import { IMPORT_GRAPH, Preloader, READ_TIMEOUT_MS } from './lazy-imports.ts';
+import { IMPORT_GRAPH, PRELOAD_HOOK, Preloader, preloadLazyImports, READ_TIMEOUT_MS } from './lazy-imports.ts';
 
 const GRAPH = { a: ['b', 'c'], b: ['d'], c: ['d'], d: [], e: [] };
 
@@ -28,7 +28,7 @@ function openBundle(context, read = async () => undefined) {
     ran += name;
     clock.advance(SLICE_MS);
   };
-  const { mock } = context.mock.method(promises, 'readFile', read);
+  const readFile = context.mock.fn(read);
   const turns = async () => {
     ran = '';
     do {
@@ -37,8 +37,8 @@ function openBundle(context, read = async () => undefined) {
     } while (clock.endTurn());
     return ran.match(/\w+/g) ?? [];
   };
-  const reads = () => mock.calls.map((call) => basename(call.arguments[0])).join('');
-  return { directory, clock, require, turns, reads, preloader: new Preloader(directory, clock) };
+  const reads = () => readFile.mock.calls.map((call) => basename(call.arguments[0])).join('');
+  return { directory, clock, require, turns, reads, preloader: new Preloader(directory, clock, readFile) };
 }
 
 test('files run in dependency order and in separate turns, after their asynchronous reads finish', async (context) => {
@@ -81,10 +81,15 @@ test('a hung thread pool delays only the first import, and reads resume when it 
 });
 
 test('a failed read is ignored, and an import of a missing file fails and can be retried', async (context) => {
-  const { preloader, directory, turns } = openBundle(context, () => Promise.reject(new Error('EMFILE')));
+  const { preloader, directory, turns } = openBundle(context, () => Promise.reject(new Error('EIO')));
   rmSync(join(directory, 'e'));
   await assert.rejects(preloader.load('e'), { code: 'MODULE_NOT_FOUND' });
   writeFileSync(join(directory, 'e'), "require('./spy').onRun('e');");
   void preloader.load('e');
   assert.deepEqual(await turns(), ['e']);
+});
+
+test('a package that was removed during startup leaves imports synchronous', () => {
+  preloadLazyImports(join(import.meta.dirname, 'removed'), new SimulatedClock());
+  assert.equal(globalThis[Symbol.for(PRELOAD_HOOK)], undefined);
 });

@@ -3,12 +3,14 @@
  * files in one turn. Record traffic evicts those files from the page cache, and their reads then queue behind its writeback.
  * The build therefore calls a hook before each lazy import, which reads the files in the thread pool and runs them in time slices.
  */
-import { promises } from 'node:fs';
+import { read } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { Clock } from '../../../common/base/clock.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import { TurnBudget } from '../scheduling/turn-budget.ts';
+import { keptDescriptor } from './installation.ts';
 
 /** The file in which the build lists the static imports of each bundle file. They have no cycles. */
 export const IMPORT_GRAPH = 'import-graph.json';
@@ -18,22 +20,40 @@ export const PRELOAD_HOOK = 'sluice.preload';
 /** A hung disk can occupy the whole thread pool, and metrics and the console must still load. */
 export const READ_TIMEOUT_MS = 1000;
 const MAX_CONCURRENT_READS = 8;
+const READ_BYTES = 64 * 1024;
 
 /** Affects the whole process, so only the command line calls it. */
 export function preloadLazyImports(directory: string, clock: Clock): void {
-  const preloader = new Preloader(directory, clock);
-  Object.assign(globalThis, { [Symbol.for(PRELOAD_HOOK)]: (name: string) => preloader.load(name) });
+  try {
+    const preloader = new Preloader(directory, clock, readKeptFile);
+    Object.assign(globalThis, { [Symbol.for(PRELOAD_HOOK)]: (name: string) => preloader.load(name) });
+  } catch {
+    // An upgrade has removed the import graph during startup. Imports stay synchronous.
+  }
+}
+
+/** Opens no file, so that it cannot take the last descriptors from logs, connections or `require`. */
+async function readKeptFile(path: string): Promise<void> {
+  const descriptor = keptDescriptor(path);
+  if (descriptor === undefined) return;
+  const buffer = Buffer.allocUnsafe(READ_BYTES);
+  for (let position = 0; ; position += READ_BYTES) {
+    const { bytesRead } = await promisify(read)(descriptor, buffer, 0, READ_BYTES, position);
+    if (bytesRead < READ_BYTES) return;
+  }
 }
 
 export class Preloader {
   readonly #directory: string;
   readonly #clock: Clock;
+  readonly #read: (path: string) => Promise<void>;
   readonly #require: NodeJS.Require;
   /** The imports of each file that may not be loaded yet. */
   readonly #unloaded: Map<string, readonly string[]>;
   #overdueReads = 0;
 
-  constructor(directory: string, clock: Clock) {
+  constructor(directory: string, clock: Clock, readFile: (path: string) => Promise<void>) {
+    this.#read = readFile;
     this.#directory = directory;
     this.#clock = clock;
     this.#require = createRequire(join(directory, IMPORT_GRAPH));
@@ -63,9 +83,9 @@ export class Preloader {
     return found.add(name);
   }
 
-  /** Ignores errors: `require` reports them, or finds the file elsewhere if an upgrade has removed it. */
+  /** Ignores errors, because `require` reads the files again and reports them. */
   async #readIntoPageCache(names: readonly string[]): Promise<void> {
-    const reads = Promise.allSettled(names.map((name) => promises.readFile(join(this.#directory, name))));
+    const reads = Promise.allSettled(names.map((name) => this.#read(join(this.#directory, name))));
     if ((await withTimeout(this.#clock, READ_TIMEOUT_MS, reads)) !== undefined) return;
     this.#overdueReads++;
     void reads.then(() => this.#overdueReads--);

@@ -113,6 +113,11 @@ export class BrokerConsole implements NodeConsole {
     const fileSystem = this.#status.services?.logs.fileSystem ?? disk;
     const dependencies = { ...systemDependencies, fileSystem, logger: this.#logger };
     this.#history ??= import('../../../console/history/cluster-history.ts')
+      .catch((error: unknown) => {
+        // The cause may be transient, such as a lack of file descriptors, so the next request tries again.
+        this.#history = undefined;
+        throw error;
+      })
       .then(({ brokerHistory }) => brokerHistory(this.#status, publish, dependencies, this.#topicsAtStart))
       .catch((error: unknown) => {
         this.#logger.warn("Cannot open the console's metrics history", { reason: messageOf(error) });
