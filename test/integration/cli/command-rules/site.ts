@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '../../../../src/client/public/client.ts';
+import { eventually } from '../../../../src/common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../../../src/server/system/files/temporary-directory.ts';
 import { LOOPBACK } from '../../../../src/testing/node-config.ts';
 import { RunningCluster } from '../../../../src/testing/running-cluster.ts';
@@ -139,7 +140,8 @@ export class Site {
   }
 
   async waitForChange(before: unknown): Promise<void> {
-    await this.waitFor('a change', async () => !isDeepStrictEqual(await this.state(), before));
+    // Reading the state fails while only some brokers know that a topic was created or deleted.
+    await this.waitFor('a change', async () => !isDeepStrictEqual(await eventually(() => this.state()), before));
   }
 
   async waitFor(what: string, isDone: () => Promise<boolean>): Promise<void> {
