@@ -139,6 +139,7 @@ export class HttpClient {
     return new Promise((resolve, reject) => {
       let idleChecks = 0;
       let hasFailed = false;
+      let isErrorResponse = false;
       const fail = (error: unknown): void => {
         hasFailed = true;
         release();
@@ -163,9 +164,14 @@ export class HttpClient {
         timer?.cancel();
         detach();
       };
-      sent.on('error', (cause) => fail(failureOf(cause)));
+      sent.on('error', (cause) => {
+        // A server that rejects a request without reading its body resets the connection. Its response names the cause,
+        // and still emits `end` or `error`.
+        if (!isErrorResponse || systemErrorCode(cause) !== 'ECONNRESET') fail(failureOf(cause));
+      });
       sent.on('response', (response) => {
         const head = { status: response.statusCode ?? 0, headers: response.headers };
+        isErrorResponse = head.status >= 300;
         const chunks: Buffer[] = [];
         let take = collectInto(chunks, url, maxTextBytes);
         response.on('error', (cause) =>
