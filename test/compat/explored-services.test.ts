@@ -14,6 +14,7 @@ import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { atDepth } from '../../src/common/base/random-tests.test-support.ts';
+import { POINT_TYPES } from '../../src/testing/faults/point.ts';
 import { type ExploredTest, explore, type Stoppable } from '../../src/testing/index.ts';
 import { clientsDirectory, codePath } from '../harness/system/paths.ts';
 import { findPostgres, type Postgres, startPostgres } from '../harness/system/postgres.ts';
@@ -153,6 +154,30 @@ describe('a service with PostgreSQL', { concurrency: 4 }, () => {
       await assert.rejects(search, { replay, message });
     });
   }
+
+  test('equivalent points need no run, but `tried` lists the same points as in 0.3.0', async (context) => {
+    if (requireToolchain(context, programs) === undefined) return;
+    const types = POINT_TYPES.filter((type) => type !== 'crash-before-request');
+    const { tried } = await explore(
+      { topics: OPTIONS.topics, skip: { types }, maxRuns: 5, signal: context.signal },
+      handlesEachOrder('connection check, then transaction', 'ledger', LAYOUTS[2]),
+    );
+    const [mark, credit] = [
+      'INSERT INTO processed VALUES (?) ON CONFLICT DO NOTHING',
+      'INSERT INTO ledger VALUES (?, now())',
+    ];
+    const crashAt = (statement: string) => `crash-before-request proxy-1#1 ${statement}`;
+    assert.deepEqual(
+      tried.map(({ replay, equivalentTo }) => [replay, equivalentTo]),
+      [
+        [crashAt('BEGIN'), crashAt(mark)],
+        [crashAt(`COMMIT after ${credit}`), undefined],
+        [crashAt(credit), crashAt(`COMMIT after ${credit}`)],
+        [crashAt(mark), undefined],
+        [crashAt('SHOW timezone'), undefined],
+      ],
+    );
+  });
 
   for (const [index, [handler, effect, expected]] of HANDLERS.entries()) {
     for (let turn = 0; turn < atDepth({ quick: 1, thorough: LAYOUTS.length }); turn++) {

@@ -83,6 +83,8 @@ class RemoteSearch {
     const frontEnd: FrontEnd = {
       ...style,
       defaultInclude: COMMON_FAILED_CALL_TYPES,
+      // Java and Python pools send many of them, depending on timing.
+      triesSessionStatements: false,
       write: (text) => {
         this.#output += text;
       },

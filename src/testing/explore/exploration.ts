@@ -19,7 +19,7 @@ import {
 import { type Output, SearchProgress } from './report/search-progress.ts';
 import { performRun, type RunResult, type TestBody } from './run.ts';
 import { type Outcome, type Perform, Search } from './search.ts';
-import { selectPoints } from './search-order.ts';
+import { type SelectionOptions, selectPoints } from './search-order.ts';
 
 export interface Exploration extends Coverage {
   /** Why the pass may mean less than it seems, such as a proxy that the service never used. */
@@ -29,7 +29,7 @@ export interface Exploration extends Coverage {
 }
 
 /** @internal */
-export interface FrontEnd extends Output {
+export interface FrontEnd extends Output, Pick<SelectionOptions, 'triesSessionStatements'> {
   /** The opt-in types that this front end tries even if `include` does not list them. */
   readonly defaultInclude: readonly PointType[];
   warn(message: string, kind: 'unreached' | 'advice'): void;
@@ -47,6 +47,7 @@ export async function runExploration(
   frontEnd: FrontEnd,
 ): Promise<Exploration> {
   const { replay, signal } = options;
+  const { triesSessionStatements } = frontEnd;
   const include = [...frontEnd.defaultInclude, ...(options.include ?? [])];
   signal?.throwIfAborted();
   const search = new Search(performer(cluster, options, frontEnd), frontEnd.syntax, options.include ?? []);
@@ -56,7 +57,7 @@ export async function runExploration(
   const stopListening = signal && replay === undefined ? onAbort(signal, () => progress.onStopped()) : undefined;
   try {
     const point = replay === undefined ? undefined : parsePoint(replay)!;
-    if (point === undefined) await tryAll(search, { ...options, include }, progress, outcomes);
+    if (point === undefined) await tryAll(search, { ...options, include, triesSessionStatements }, progress, outcomes);
     else outcomes.set(point, await search.replay(point));
   } catch (error) {
     if (signal?.aborted !== true) progress.onFailed();
@@ -85,20 +86,25 @@ export async function runExploration(
   }
 }
 
-async function tryAll(search: Search, options: SearchOptions, progress: SearchProgress, outcomes: Map<Point, Outcome>) {
+async function tryAll(
+  search: Search,
+  options: SelectionOptions,
+  progress: SearchProgress,
+  outcomes: Map<Point, Outcome>,
+) {
   const { maxRuns = DEFAULT_MAX_RUNS } = options;
   const baseline = await search.baseline();
-  const { points, excluded } = selectPoints(baseline, options, search.syntax);
+  const { listed, points, excluded } = selectPoints(baseline, options, search.syntax);
+  const overLimit = { unreached: `${search.syntax.name('maxRuns')} is ${maxRuns}` };
+  for (const point of listed) outcomes.set(point, overLimit);
   for (const [point, skipped] of excluded) outcomes.set(point, { skipped });
-  let attempts = 0;
-  for (const [done, point] of points.entries()) {
-    let outcome = search.knownOutcome(point);
-    if (typeof outcome !== 'object' && ++attempts > maxRuns) {
-      outcome = { unreached: `${search.syntax.name('maxRuns')} is ${maxRuns}` };
-    }
+  const withinLimit = new Set(listed.filter((point) => !excluded.has(point)).slice(0, maxRuns));
+  const planned = points.filter((point) => withinLimit.has(point));
+  for (const [done, point] of planned.entries()) {
+    const outcome = search.knownOutcome(point);
     if (outcome === undefined) {
-      const ahead = points.slice(done + 1, done + 1 + maxRuns - attempts);
-      const runsLeft = 1 + ahead.filter((each) => !baseline.redundancies.has(pointName(each))).length;
+      const ahead = planned.slice(done + 1);
+      const runsLeft = 1 + ahead.filter((each) => !baseline.redundancies.coveredBy.has(pointName(each))).length;
       progress.onPoint(point, { done, total: points.length, runsLeft });
     }
     outcomes.set(point, outcome ?? (await search.try(point)));
@@ -125,6 +131,7 @@ function coverageOf(outcomes: ReadonlyMap<Point, Outcome>): Coverage {
   for (const [point, outcome] of outcomes) {
     const named = { ...point, replay: pointName(point) };
     if (outcome === 'passed') tried.push(named);
+    else if ('equivalentTo' in outcome) tried.push({ ...named, ...outcome });
     else if ('skipped' in outcome) skipped.push({ ...named, reason: outcome.skipped });
     else unreached.push({ ...named, reason: outcome.unreached });
   }

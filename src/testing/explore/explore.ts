@@ -27,6 +27,7 @@ export async function explore(options: ExploreOptions, test: ExploredTest): Prom
     write: (text) => void process.stderr.write(text),
     // A failed call can fail the test of a correct service, such as one that makes a best-effort call.
     defaultInclude: [],
+    triesSessionStatements: true,
     // Some suites fail on any call of console.warn, and rely on it to mean that points were not reached.
     warn: (message, kind) =>
       kind === 'unreached' ? console.warn(`WARNING: ${message}`) : process.stderr.write(`WARNING: ${message}\n`),

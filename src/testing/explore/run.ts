@@ -9,7 +9,7 @@ import type { Point } from '../faults/point.ts';
 import type { RunningCluster } from '../running-cluster.ts';
 import type { TestCluster } from '../test-cluster.ts';
 import type { ExploredRun } from './explored-test.ts';
-import type { Redundancy } from './faults/equivalent-requests.ts';
+import type { Redundancies } from './faults/equivalent-requests.ts';
 import { type SetupGaps, setupGaps } from './report/setup-gaps.ts';
 import { type EarlyEnd, type PlanOptions, RunPlan } from './run-plan.ts';
 import { MAX_STOP_MS } from './service/service.ts';
@@ -28,7 +28,7 @@ export interface RunResult {
   /** The points that the same injection has tried. */
   readonly sharedPoints: readonly Point[];
   /** By point name. */
-  readonly redundancies: ReadonlyMap<string, Redundancy>;
+  readonly redundancies: Redundancies;
   readonly setup: SetupGaps;
   /** Set if the test ended too early to judge the fault. */
   readonly earlyEnd: EarlyEnd | undefined;

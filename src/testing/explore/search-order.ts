@@ -7,7 +7,15 @@ import { NOT_INCLUDED } from './report/coverage.ts';
 import type { Syntax } from './report/syntax.ts';
 import type { RunResult } from './run.ts';
 
+export interface SelectionOptions extends SearchOptions {
+  /** Whether statements that only set up or check a connection get crashes and zombies. They never get failed calls. */
+  readonly triesSessionStatements: boolean;
+}
+
 export interface Selection {
+  /** Every point, in the order in which the result lists them. */
+  readonly listed: readonly Point[];
+  /** The points to try, in order. Redundant points follow those that they are equivalent to. */
   readonly points: readonly Point[];
   /** With their reasons. */
   readonly excluded: ReadonlyMap<Point, string>;
@@ -15,28 +23,32 @@ export interface Selection {
 
 export function selectPoints(
   { points: passed, redundancies }: RunResult,
-  options: SearchOptions,
+  options: SelectionOptions,
   syntax: Syntax,
 ): Selection {
   const { skip: { groups = [], types = [] } = {}, include = [], startAt } = options;
   const isOfSkippedGroup = ({ group }: Point) => group !== undefined && groups.includes(group);
   const lags = lagsOf(passed.filter((point) => !isOfSkippedGroup(point)));
-  const all = inSearchOrder([...passed.filter(({ type }) => !type.startsWith('lag-')), ...lags], redundancies);
+  const listed = inSearchOrder([...passed.filter(({ type }) => !type.startsWith('lag-')), ...lags]);
+  const rank = (point: Point) => Number(redundancies.coveredBy.has(pointName(point)));
+  const all = [...listed].sort((left, right) => compareTypes(left, right) || rank(left) - rank(right));
   const start = startAt === undefined ? 0 : startIndex(all, parsePoint(startAt)!);
   const whyExcluded = (point: Point, index: number): string | undefined => {
     const { type } = point;
     if (isOfSkippedGroup(point) || types.includes(type)) return 'excluded by the skip option';
     if (FAILED_CALL_TYPES.includes(type) && !include.includes(type)) return NOT_INCLUDED;
     if (index < start) return `before ${syntax.name('startAt')}`;
-    const redundancy = redundancies.get(pointName(point));
-    return redundancy?.coveredBy === undefined ? redundancy?.reason : undefined;
+    if (options.triesSessionStatements && !FAILED_CALL_TYPES.includes(type)) return undefined;
+    return redundancies.sessionPoints.has(pointName(point))
+      ? 'the statement only sets up or checks a connection'
+      : undefined;
   };
   const excluded = new Map<Point, string>();
   for (const [index, point] of all.entries()) {
     const reason = whyExcluded(point, index);
     if (reason !== undefined) excluded.set(point, reason);
   }
-  return { points: all.filter((point) => !excluded.has(point)), excluded };
+  return { listed, points: all.filter((point) => !excluded.has(point)), excluded };
 }
 
 /** If this search does not have the request, as can happen with a poll, its type starts over. */
@@ -45,9 +57,7 @@ function startIndex(points: readonly Point[], start: Point): number {
   if (index < 0 && start.request === undefined) {
     throw new SluiceError('INVALID_OPTION', `the test has no fault point "${pointName(start)}" to start at`);
   }
-  return index >= 0
-    ? index
-    : points.filter(({ type }) => POINT_TYPES.indexOf(type) < POINT_TYPES.indexOf(start.type)).length;
+  return index >= 0 ? index : points.filter((point) => compareTypes(point, start) < 0).length;
 }
 
 /** A lag reorders records only if something else can overtake them. */
@@ -71,20 +81,22 @@ function lagsOf(points: readonly Point[]): Point[] {
 /**
  * Rewinding a group to a record also redelivers later records, so searching from the end makes the first failing run
  * identify the culprit. Frequent requests come last, because they often come from a poller and their numbering depends
- * on timing. Redundant points follow those that they are equivalent to.
+ * on timing.
  */
-function inSearchOrder(points: Point[], redundancies: RunResult['redundancies']): Point[] {
-  const redundant = new Set(points.filter((point) => redundancies.has(pointName(point))));
+function inSearchOrder(points: Point[]): Point[] {
   const counts = new Map<string, number>();
   const seriesOf = ({ type, request }: Point) => `${type} ${request?.proxy} ${request?.summary}`;
   for (const series of points.map(seriesOf)) counts.set(series, (counts.get(series) ?? 0) + 1);
   return points.sort(
     (left, right) =>
-      POINT_TYPES.indexOf(left.type) - POINT_TYPES.indexOf(right.type) ||
-      Number(redundant.has(left)) - Number(redundant.has(right)) ||
+      compareTypes(left, right) ||
       right.offset - left.offset ||
       counts.get(seriesOf(left))! - counts.get(seriesOf(right))! ||
       (left.request?.occurrence ?? 0) - (right.request?.occurrence ?? 0) ||
       (pointName(left) < pointName(right) ? -1 : 1),
   );
+}
+
+function compareTypes(left: Point, right: Point): number {
+  return POINT_TYPES.indexOf(left.type) - POINT_TYPES.indexOf(right.type);
 }

@@ -10,8 +10,12 @@ import type { RunResult } from './run.ts';
 
 export type Perform = (target: Point | undefined, commitDelayMs: number) => Promise<RunResult>;
 
-/** The texts are reasons. */
-export type Outcome = 'passed' | { readonly skipped: string } | { readonly unreached: string };
+/** `equivalentTo` names the point at which the test has passed instead. The other strings are reasons. */
+export type Outcome =
+  | 'passed'
+  | { readonly equivalentTo: string }
+  | { readonly skipped: string }
+  | { readonly unreached: string };
 
 const MAX_CONFIRMATIONS = 4;
 /** A test that fails by timing out is slow, so it may get only one replay. */
@@ -51,13 +55,13 @@ export class Search {
 
   /** Undefined if the point needs a run. It does if the point that it is equivalent to was not reached. */
   knownOutcome(point: Point): Outcome | undefined {
-    const { redundancies } = this.#baseline!;
+    const { coveredBy } = this.#baseline!.redundancies;
     const name = pointName(point);
     if (this.#passed.has(name)) return 'passed';
     const equivalents = new Set([name]);
     for (const each of equivalents) {
-      if (this.#passed.has(each)) return { skipped: redundancies.get(name)!.reason };
-      equivalents.add(redundancies.get(each)?.coveredBy ?? each);
+      if (this.#passed.has(each)) return { equivalentTo: each };
+      equivalents.add(coveredBy.get(each) ?? each);
     }
     return point.type === 'zombie' ? this.#ofZombies : undefined;
   }

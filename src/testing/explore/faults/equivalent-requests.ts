@@ -9,10 +9,12 @@ import {
 } from '../../faults/point.ts';
 import type { FoundRequest } from '../proxy/summaries.ts';
 
-export interface Redundancy {
-  readonly reason: string;
-  /** The name of the equivalent point. If set, the search must have tried it before it skips this one. */
-  readonly coveredBy?: string;
+/** Contains point names. The run limits the number of points. */
+export interface Redundancies {
+  /** Maps a point to an equivalent one. Once the test has passed at the latter, the former needs no run. */
+  readonly coveredBy: Map<string, string>;
+  /** The points at statements that only set up or check a connection. */
+  readonly sessionPoints: Set<string>;
 }
 
 interface Seen {
@@ -23,8 +25,7 @@ interface Seen {
 }
 
 export class EquivalentRequests {
-  /** By point name. The run limits the number of points. */
-  readonly redundancies = new Map<string, Redundancy>();
+  readonly redundancies: Redundancies = { coveredBy: new Map(), sessionPoints: new Set() };
   readonly #lastOfTransaction = new WeakMap<object, Seen & { readonly isFirstStatement: boolean }>();
   /** By proxy and summary. */
   readonly #lastWhileIdle = new Map<string, Seen>();
@@ -42,7 +43,8 @@ export class EquivalentRequests {
   onRequest(request: ProxiedRequest, found: FoundRequest, isIdle: boolean): void {
     const seen = { request, found, effects: this.#effects };
     if (found.kind === 'session') {
-      this.#mark(REQUEST_POINT_TYPES, request, 'the statement only sets up or checks a connection');
+      for (const type of REQUEST_POINT_TYPES)
+        this.redundancies.sessionPoints.add(pointName(requestPoint(type, request)));
       return;
     }
     if (found.transaction !== undefined) this.#inTransaction(found.transaction, seen);
@@ -55,24 +57,22 @@ export class EquivalentRequests {
     const isFirstStatement = last === undefined || last.found.kind === 'begin';
     this.#lastOfTransaction.set(transaction, { ...seen, isFirstStatement });
     if (last?.effects !== seen.effects) return;
-    const reason = 'equivalent to a later point in the same database transaction';
     // BEGIN takes neither a snapshot nor a lock.
-    if (isFirstStatement) this.#mark(['crash-before-request', 'zombie'], last.request, reason, seen.request);
-    else if (!last.isFirstStatement) this.#mark(['crash-before-request'], last.request, reason, seen.request);
+    if (isFirstStatement) this.#mark(['crash-before-request', 'zombie'], last.request, seen.request);
+    else if (!last.isFirstStatement) this.#mark(['crash-before-request'], last.request, seen.request);
   }
 
   #whileIdle(seen: Seen): void {
     const key = `${seen.request.proxy} ${seen.request.summary}`;
     const last = this.#lastWhileIdle.get(key);
     if (last?.effects === seen.effects && last.found.content === seen.found.content) {
-      this.#mark(REQUEST_POINT_TYPES, seen.request, 'equivalent to an earlier poll of the same data', last.request);
+      this.#mark(REQUEST_POINT_TYPES, seen.request, last.request);
     } else this.#lastWhileIdle.set(key, seen);
   }
 
-  #mark(types: readonly PointType[], request: ProxiedRequest, reason: string, other?: ProxiedRequest): void {
+  #mark(types: readonly PointType[], request: ProxiedRequest, other: ProxiedRequest): void {
     for (const type of types) {
-      const redundancy = { reason, ...(other && { coveredBy: pointName(requestPoint(type, other)) }) };
-      this.redundancies.set(pointName(requestPoint(type, request)), redundancy);
+      this.redundancies.coveredBy.set(pointName(requestPoint(type, request)), pointName(requestPoint(type, other)));
     }
   }
 }

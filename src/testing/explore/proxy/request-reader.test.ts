@@ -107,7 +107,9 @@ test('a crash is redundant only within a transaction, and only if nothing durabl
           false,
         );
     }
-    return steps.filter((summary) => equivalents.redundancies.has(`crash-before-request proxy-1#1 ${summary}`));
+    const { coveredBy, sessionPoints } = equivalents.redundancies;
+    const redundant = new Set([...coveredBy.keys(), ...sessionPoints]);
+    return steps.filter((summary) => redundant.has(`crash-before-request proxy-1#1 ${summary}`));
   };
   const [a, b, c] = ['a', 'b', 'c'].map((table) => `DELETE FROM ${table}`);
   assert.deepEqual(redundantIn('BEGIN', a, b, c, 'COMMIT'), ['BEGIN', b, c]);

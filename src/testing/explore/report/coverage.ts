@@ -5,7 +5,7 @@ import { COMMON_FAILED_CALL_TYPES, POINT_TYPES, type Point, pointName } from '..
 import type { Syntax } from './syntax.ts';
 
 export interface Coverage {
-  /** The fault points at which the test passed. */
+  /** The fault points at which the test passed, and those that are equivalent to them. */
   readonly tried: readonly ExploredPoint[];
   /** The fault points that should have been tested, but were not. */
   readonly unreached: readonly UnreachedPoint[];
@@ -16,6 +16,8 @@ export interface Coverage {
 export interface ExploredPoint extends Point {
   /** The value to pass as the `replay` option. */
   readonly replay: string;
+  /** Set if this point needed no run, because the test passed at the named point, which leaves the same state. */
+  readonly equivalentTo?: string;
 }
 
 export interface UnreachedPoint extends ExploredPoint {
@@ -35,10 +37,14 @@ export function coverageReport(coverage: Coverage, effort: string, notes: readon
     name.padEnd(width) + cells.map((cell) => String(cell).padStart(11)).join('');
   const counts = (type: string) =>
     COLUMNS.map((column) => coverage[column].filter((each) => each.type === type).length);
+  const equivalents = coverage.tried.filter(({ equivalentTo }) => equivalentTo !== undefined).length;
   return [
     `explore tried ${coverage.tried.length} of ${all.length} fault points (${effort})`,
     row('type', COLUMNS),
     ...types.map((type) => row(type, counts(type))),
+    ...(equivalents > 0
+      ? [`${equivalents} counted as tried without a run: the test passed at an equivalent point`]
+      : []),
     ...reasonLines('skipped', coverage.skipped),
     ...reasonLines('unreached', coverage.unreached),
     ...notes,

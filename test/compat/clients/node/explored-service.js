@@ -56,6 +56,10 @@ const HANDLERS = {
       await mark(db, id);
     }),
   transaction: ({ pool }, id) => transaction(pool, async (db) => (await mark(db, id)) && db.query(CREDIT, [id])),
+  async 'connection check, then transaction'(context, id) {
+    await context.pool.query('SHOW timezone');
+    await HANDLERS.transaction(context, id);
+  },
   'swallow a database error': (context, id) => HANDLERS.transaction(context, id).catch(() => undefined),
   'swallow a connection error': ({ pool }, id) =>
     pool.query(CREDIT, [id]).catch((error) => error instanceof pg.DatabaseError && Promise.reject(error)),
