@@ -181,6 +181,19 @@ describe('the records page', { skip: skipReason }, () => {
     assert.deepEqual({ key, value }, first);
   });
 
+  it('closes only the popover if Escape is pressed before the next frame', async () => {
+    await page.open(served, '/topics/orders/records');
+    await search('order == 1042');
+    await readValue('"order": 1042');
+    await page.button('Options').evaluate(async (button) => {
+      button.click();
+      // Preact renders in a microtask.
+      await Promise.resolve();
+      button.dispatchEvent(new KeyboardEvent('keydown', { key: 'Escape', bubbles: true }));
+    });
+    assert.deepEqual([await page.button('Options').getAttribute('aria-expanded'), await panel.count()], ['false', 1]);
+  });
+
   it('combines separate URL filters into one query, and shows times in the time zone of the browser', async () => {
     const session = await page.page.context().newCDPSession(page.page);
     await session.send('Emulation.setTimezoneOverride', { timezoneId: 'Asia/Kolkata' });

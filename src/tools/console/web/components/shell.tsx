@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { Session } from '../../api/api-types.ts';
 import { type ApiError, asApiError } from '../browser/api.ts';
 import { fullPath } from '../browser/base-path.ts';
@@ -28,7 +28,7 @@ function isTyping({ target }: KeyboardEvent): boolean {
 export function Shell({ session, routes, children }: ShellProps) {
   const [isSearching, setSearching] = useState(false);
   const [isMenuOpen, setMenuOpen] = useState(false);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       const isShortcut =
         (event.key === 'k' && (event.ctrlKey || event.metaKey)) || (event.key === '/' && !isTyping(event));

@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type {
   BrowsedRecord,
   DecodedData,
@@ -60,7 +60,7 @@ export function RecordDetail({ topic, partitions, position, records }: DetailPro
   const [isSending, setSending] = useState(false);
   const panel = useRef<HTMLElement>(null);
   useEffect(() => void panel.current?.scrollTo(0, 0), [position]);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       if (event.key === 'Escape' && document.querySelector('dialog[open]') === null) close();
     };

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { BrowsedRecord, ChosenDecoder } from '../../../api/api-types.ts';
 import { setQuery } from '../../browser/location.ts';
 import { commands } from '../../browser/session.ts';
@@ -39,7 +39,8 @@ export function ViewOptions({ topic, query, records }: ViewOptionsProps) {
 function Popover({ label, count, children }: { label: string; count: number; children: ComponentChildren }) {
   const [isOpen, setOpen] = useState(false);
   const element = useRef<HTMLDivElement>(null);
-  useEffect(() => {
+  // `useEffect` runs after the next frame, so it would miss a key that is pressed sooner.
+  useLayoutEffect(() => {
     if (!isOpen) return;
     const closeIfOutside = (event: Event): void => {
       if (!element.current?.contains(event.target as Node)) setOpen(false);
