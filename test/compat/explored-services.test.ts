@@ -160,7 +160,8 @@ describe('a service with PostgreSQL', { concurrency: 4 }, () => {
     const types = POINT_TYPES.filter((type) => type !== 'crash-before-request');
     const { tried } = await explore(
       { topics: OPTIONS.topics, skip: { types }, maxRuns: 5, signal: context.signal },
-      handlesEachOrder('connection check, then transaction', 'ledger', LAYOUTS[2]),
+      // KafkaJS has no commit timer. A commit between two statements would give each of them its own run.
+      handlesEachOrder('connection check, then transaction', 'ledger', LAYOUTS[0]),
     );
     const [mark, credit] = [
       'INSERT INTO processed VALUES (?) ON CONFLICT DO NOTHING',
