@@ -68,7 +68,12 @@ class ExploreOptions(TypedDict, total=False):
     """The timeout for each run."""
 
 
-class FaultPoint(TypedDict):
+class _WithEquivalent(TypedDict, total=False):
+    equivalentTo: str
+    """Set if this point needed no run, because the test passed at the named point."""
+
+
+class FaultPoint(_WithEquivalent):
     type: str
     replay: str
 

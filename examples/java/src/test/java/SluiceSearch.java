@@ -36,8 +36,8 @@ public final class SluiceSearch {
     }
   }
 
-  /** The reason is null for a point that was tried. */
-  public record Point(String type, String replay, String reason) {}
+  /** The reason is null for a point that was tried. If it needed no run, equivalentTo names the point that did. */
+  public record Point(String type, String replay, String reason, String equivalentTo) {}
 
   public record Exploration(
       List<Point> tried, List<Point> skipped, List<Point> unreached, List<String> warnings, String report) {}
@@ -288,7 +288,9 @@ public final class SluiceSearch {
   private static List<Point> points(JsonNode step, String status) {
     var points = new ArrayList<Point>();
     for (JsonNode each : step.get(status)) {
-      points.add(new Point(each.get("type").asText(), each.get("replay").asText(), each.path("reason").textValue()));
+      String reason = each.path("reason").textValue();
+      String equivalentTo = each.path("equivalentTo").textValue();
+      points.add(new Point(each.get("type").asText(), each.get("replay").asText(), reason, equivalentTo));
     }
     return points;
   }
