@@ -39,7 +39,7 @@ const TLS = { KAFKA_ADVERTISED_LISTENERS: 'SSL://a:1' };
 const BITNAMI_SASL = { KAFKA_CFG_LISTENERS: 'SASL_PLAINTEXT://:1' };
 
 test('listeners are derived from advertised.listeners unless they are set', () => {
-  assert.deepEqual(addresses({}), ['PLAINTEXT://0.0.0.0:9092', 'PLAINTEXT://127.0.0.1:9092']);
+  assert.deepEqual(addresses({}), ['PLAINTEXT://0.0.0.0:9092', 'PLAINTEXT://localhost:9092']);
   const advertised = 'PLAINTEXT://kafka:1,SSL://[::1]:2';
   const variables = { KAFKA_ADVERTISED_LISTENERS: advertised, KAFKA_LISTENERS: '' };
   assert.deepEqual(addresses(variables), ['PLAINTEXT://0.0.0.0:1,SSL://0.0.0.0:2', advertised]);
@@ -47,17 +47,6 @@ test('listeners are derived from advertised.listeners unless they are set', () =
   const old = { KAFKA_ADVERTISED_HOST_NAME: 'a', KAFKA_ADVERTISED_PORT: '5', KAFKA_PORT: 'tcp://10.0.0.1:9092' };
   assert.deepEqual(addresses(old), ['PLAINTEXT://0.0.0.0:9092', 'PLAINTEXT://a:5']);
   assert.equal(addresses({ KAFKA_ZOOKEEPER_CONNECT: 'z:2181' })[1], 'PLAINTEXT://:9092');
-});
-
-test('with a certificate, the default advertised host is localhost', () => {
-  const files = { root, fileSystem: disk, isVolumeRoot: () => false };
-  for (const environment of [
-    { KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'PLAINTEXT:SSL' },
-    { KAFKA_SLUICE_HTTP_SSL_KEYSTORE_LOCATION: '/localhost.pem' },
-  ]) {
-    const { values } = containerSources({ environment }, files).container!;
-    assert.equal(values.get('advertised.listeners')!.text, 'PLAINTEXT://localhost:9092');
-  }
 });
 
 test("the image's empty directories under /tmp are used only if they are mounted", () => {

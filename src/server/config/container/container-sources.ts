@@ -117,17 +117,9 @@ function applyListeners(settings: ContainerSettings): void {
   settings.setDefault('listeners', `PLAINTEXT://0.0.0.0:${port}`);
   // Other nodes need the container's host name, which is the default for advertised.listeners.
   const peers = ['zookeeper.connect', 'controller.quorum.voters', 'controller.quorum.bootstrap.servers'];
-  const hasCertificate = settings.hasTls() || settings.get('sluice.http.ssl.keystore.location') !== undefined;
-  const defaultHost = peers.some((name) => settings.get(name) !== undefined) ? '' : loopbackHost(hasCertificate);
+  // A proxy may terminate TLS with a certificate that is valid only for `localhost`.
+  const defaultHost = peers.some((name) => settings.get(name) !== undefined) ? '' : 'localhost';
   settings.setDefault('advertised.listeners', `PLAINTEXT://${host ?? defaultHost}:${advertisedPort ?? port}`);
-}
-
-/**
- * Ports are usually published only on 127.0.0.1, whereas clients also resolve `localhost` to ::1. With TLS, the name has
- * to match the certificate, which may be valid only for `localhost`. The schema registry's URL has the same host.
- */
-export function loopbackHost(hasCertificate: boolean): string {
-  return hasCertificate ? 'localhost' : '127.0.0.1';
 }
 
 /** Variables that name a file in /etc/kafka/secrets: either the value of an option, or a file that contains the value. */

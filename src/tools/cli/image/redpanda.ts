@@ -5,8 +5,6 @@ import { pipeline } from 'node:stream';
 import { type Address, formatEndpoint } from '../../../common/base/endpoint.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { splitList } from '../../../common/base/text/split-list.ts';
-import { loopbackHost } from '../../../server/config/container/container-sources.ts';
-import { isWildcard } from '../../../server/config/listeners.ts';
 import { disk } from '../../../server/system/files/disk.ts';
 import { isVolumeRoot } from '../../../server/system/files/volume-root.ts';
 import { startBrokers } from '../commands/start/start-brokers.ts';
@@ -88,16 +86,11 @@ function addresses(flags: Flags, flag: string, defaultPort: number): NamedAddres
 function listenerVariables(flags: Flags): Record<string, string> {
   const listeners = addresses(flags, 'kafka-addr', 9092);
   const advertised = flags.has('advertise-kafka-addr') ? addresses(flags, 'advertise-kafka-addr', 9092) : listeners;
-  const protocols =
-    process.env['KAFKA_LISTENER_SECURITY_PROTOCOL_MAP'] || listeners.map(({ name }) => `${name}:PLAINTEXT`).join();
-  const loopback = loopbackHost(
-    /SSL\s*(,|$)/i.test(protocols) || 'KAFKA_SLUICE_HTTP_SSL_KEYSTORE_LOCATION' in process.env,
-  );
-  const forClients = ({ host, port }: Address) => formatEndpoint({ host: isWildcard(host) ? loopback : host, port });
   return {
     KAFKA_LISTENERS: listeners.map((each) => `${each.name}://${formatEndpoint(each)}`).join(),
-    KAFKA_ADVERTISED_LISTENERS: advertised.map((each) => `${each.name}://${forClients(each)}`).join(),
-    KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: protocols,
+    KAFKA_ADVERTISED_LISTENERS: advertised.map((each) => `${each.name}://${formatEndpoint(reachable(each))}`).join(),
+    KAFKA_LISTENER_SECURITY_PROTOCOL_MAP:
+      process.env['KAFKA_LISTENER_SECURITY_PROTOCOL_MAP'] || listeners.map(({ name }) => `${name}:PLAINTEXT`).join(),
     KAFKA_INTER_BROKER_LISTENER_NAME: process.env['KAFKA_INTER_BROKER_LISTENER_NAME'] || listeners[0]!.name,
   };
 }
