@@ -146,19 +146,23 @@ test('there is space to save truncated records if they leave 2 MiB free', () => 
   assert.deepEqual([log.hasSpaceToSave(4), log.hasSpaceToSave(5)], [false, true]);
 });
 
-for (const [records, highWatermark, offset, waitingBatches] of [
+for (const [records, highWatermark, offset, waitingBatches, obstacle] of [
   ['saved records', 8, 4, 0],
   ['saved records, which are the whole log,', 8, 1, 0],
   ['uncommitted records', 4, 4, 2],
+  ['records without space for a copy', 8, 4, 2, 'space'],
+  ['records beyond the limit on copies', 8, 4, 2, 'limit'],
 ]) {
   test(`the segments of ${records} are removed ${waitingBatches === 0 ? 'at once' : 'after the delay'}`, async () => {
-    const { log, fileSystem, run } = logFixture({ segmentBytes: 2 * BATCH_BYTES });
+    const { log, disk, fileSystem, run } = logFixture({ segmentBytes: 2 * BATCH_BYTES });
     log.truncateFullyAndStartAt(2);
     for (let at = 2; at < 8; at++) {
       assert.ok(replicate(log, data({ offset: at, sequence: at })).ok);
       await run();
     }
     log.updateHighWatermark(highWatermark);
+    if (obstacle === 'space') disk.capacityBytes = disk.usedBytes + BATCH_BYTES - 1;
+    if (obstacle === 'limit') for (const id of 'abcd') fileSystem.makeDirectory(`/t-0.${id}-stray`);
     log.truncateTo(offset);
     await run(1);
     const waiting = fileSystem.list('/t-0').filter(({ name }) => name.endsWith('.log.deleted'));

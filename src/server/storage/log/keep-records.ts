@@ -24,14 +24,17 @@ const MIN_FREE_BYTES = 2 * 2 ** 20;
 const CHUNK_BYTES = 2 ** 20;
 const ID_BYTES = 16;
 
-/** Copies the records from `offset` on. Does not throw if the disk is full: the log is truncated anyway. */
-export function keepRecords(log: LogParts, offset: Offset): void {
+/**
+ * Copies the records from `offset` on, and returns whether the copy is complete. Does not throw if the disk is full: the log is
+ * truncated anyway.
+ */
+export function keepRecords(log: LogParts, offset: Offset): boolean {
   const { partitionDirectory, name, offsets, fileSystem, logger } = log;
   const parent = dirname(partitionDirectory.path);
   // A log that is being moved to this directory is not the replica.
-  if (basename(partitionDirectory.path) !== name) return;
+  if (basename(partitionDirectory.path) !== name) return false;
   const savedEpoch = log.config.policy.savedEpochs?.[log.partition];
-  if (savedEpoch !== undefined && log.epochs.epochOf(offsets.end - 1) <= savedEpoch) return;
+  if (savedEpoch !== undefined && log.epochs.epochOf(offsets.end - 1) <= savedEpoch) return false;
   const range = { offset, highWatermark: offsets.highWatermark, endOffset: offsets.end };
   const records = offset < offsets.highWatermark ? 'committed records' : 'possibly committed records';
   try {
@@ -41,7 +44,7 @@ export function keepRecords(log: LogParts, offset: Offset): void {
         `Dropping ${records} that the leader does not have: the limit of saved copies for this partition is reached`,
         range,
       );
-      return;
+      return false;
     }
     const id = log.random.bytes(ID_BYTES).toString('hex');
     const path = `${parent}/${renamedDirectoryName(log, { kind: 'stray', id })}`;
@@ -53,9 +56,11 @@ export function keepRecords(log: LogParts, offset: Offset): void {
       bytes,
       remedy: 'Inspect them with: sluice log dump. This may be the only copy of these records.',
     });
+    return bytes < MAX_KEPT_BYTES;
   } catch (error) {
     if (!isTransient(error) || isOutOfDescriptors(error)) throw error;
     logger.error(`Dropping ${records} that the leader does not have: there is no space for a copy`, range);
+    return false;
   }
 }
 

@@ -111,9 +111,10 @@ export class LogTrimmer {
   #truncateTo(offset: Offset, { keepsCopy }: { readonly keepsCopy: boolean }): void {
     const { segments, offsets, producers, health } = this.#parts;
     this.settleSwap?.();
-    if (keepsCopy) keepRecords(this.#parts, offset);
-    // The copy may have taken the space that other partitions need, so the originals give theirs back at once.
-    const deleteDelayMs = keepsCopy ? 0 : undefined;
+    const isSaved = keepsCopy && keepRecords(this.#parts, offset);
+    // The copy may have taken the space that other partitions need, so the originals give theirs back at once. Without a
+    // complete copy, file.delete.delay.ms is an operator's last chance to rescue them.
+    const deleteDelayMs = isSaved ? 0 : undefined;
     if (segments.firstOffset > offset) {
       // The producer state at `offset` is unknown. A tiered replica that restarts at its start offset gets it from
       // tiered storage.
