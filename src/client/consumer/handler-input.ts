@@ -112,15 +112,24 @@ export class HandlerInput {
         `the call for ${name} started a transaction after it had failed, so all uncommitted records are redelivered. If the handler has kept them in a buffer, they are duplicated: use runBatches instead.`,
       );
     }
-    if (isFirst && delivery.handled.active.size === 0) this.#rewind(covered);
+    if (isFirst && delivery.handled.active.size === 0) this.#rewindUncommitted(covered);
     else for (const { progress } of covered) progress.onOutputDropped();
   }
 
   /** Call before a transaction takes the offsets of these partitions. Returns true if it has to abort. */
   rewindIfDropped(partitions: readonly AssignedPartition[]): boolean {
     const isDropped = partitions.some(({ progress }) => progress.needsRewind);
-    if (isDropped) this.#rewind(partitions);
+    if (isDropped) this.#rewindUncommitted(partitions);
     return isDropped;
+  }
+
+  /** Unlike an abort, this does not undo the commits that the application has made without a transaction. */
+  #rewindUncommitted(partitions: readonly AssignedPartition[]): void {
+    for (const { progress } of partitions) {
+      const { checkpoint, committed, processed } = progress;
+      if (checkpoint < committed && committed <= processed) progress.moveCheckpoint(committed);
+    }
+    this.#rewind(partitions);
   }
 
   /** Delivers the handler's records again, from the end of its last transaction. */
@@ -191,8 +200,7 @@ export class HandlerInput {
 
   /** Commits a call without a transaction, because its records are finished and no transaction will follow for them. */
   async commitCall(record: HandledRecord): Promise<void> {
-    if (!this.#usesTransactions || !this.#mayCommitCall(record) || this.#awaitsTransaction(record.window.assigned))
-      return;
+    if (!this.#mayCommitCall(record) || this.#awaitsTransaction(record.window.assigned)) return;
     const { assigned, next } = record.delivered;
     assigned.progress.moveCheckpoint(next);
     if (assigned.progress.committed !== next) await this.#parts.offsetManager.tryCommit([this.#offsetAfter(record)]);
@@ -218,7 +226,7 @@ export class HandlerInput {
   }
 
   #mayCommitCall(record: HandledRecord): boolean {
-    if (this.parallelism === 'keys' || this.isSuperseded(record)) return false;
+    if (!this.#usesTransactions || this.parallelism === 'keys' || this.isSuperseded(record)) return false;
     return this.#parts.delivery.handled.isNextToCommit(record);
   }
 

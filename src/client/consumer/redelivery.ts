@@ -1,4 +1,5 @@
 import type { LeaderEpoch, Offset } from '../../common/base/units.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
 import type { InProgress } from './assigned-partition.ts';
 
 /** Beyond this limit, a rewind can duplicate a dead letter. */
@@ -10,21 +11,22 @@ export class Redelivery {
   deadLetterRewinds = 0;
   /** No call of a batch handler spans one of these offsets. */
   readonly boundaries = new Set<Offset>();
-  /** The epoch distinguishes a record from one that has replaced it after a log truncation. */
-  readonly #deadLetters = new Map<Offset, LeaderEpoch>();
+  /** These distinguish a record from one that has replaced it after a log truncation, or in a recreated topic. */
+  readonly #deadLetters = new Map<Offset, { readonly leaderEpoch: LeaderEpoch; readonly topicId: Uuid }>();
 
   get isEmpty(): boolean {
     return this.boundaries.size === 0;
   }
 
-  addDeadLetter({ first, leaderEpoch }: InProgress): void {
+  addDeadLetter({ assigned, first, leaderEpoch }: InProgress): void {
     if (this.#deadLetters.size >= MAX_DEAD_LETTERS) return;
-    this.#deadLetters.set(first, leaderEpoch);
+    this.#deadLetters.set(first, { leaderEpoch, topicId: assigned.topicId });
     this.boundaries.add(first).add(first + 1);
   }
 
-  isDeadLetter({ first, leaderEpoch }: InProgress): boolean {
-    return this.#deadLetters.get(first) === leaderEpoch;
+  isDeadLetter({ assigned, first, leaderEpoch }: InProgress): boolean {
+    const known = this.#deadLetters.get(first);
+    return known?.leaderEpoch === leaderEpoch && known.topicId === assigned.topicId;
   }
 
   onTransactionCommitted(offset: Offset): void {

@@ -382,6 +382,49 @@ test("the late transactions of a filter's timed-out calls neither duplicate nor 
   assert.deepEqual(result(), ['ab', 'x', 5]);
 });
 
+for (const [when, settings] of [
+  ['after', { concurrency: 2 }],
+  ['before', { retryBackoffMs: 3000 }],
+]) {
+  test(`a late transaction ${when} the retry repeats no record that was committed without a transaction`, async (context) => {
+    const { world, consumer, invoice } = setUp(context, ['', 'abc'], { until: 'forever' });
+    const slowOnce = onceAt('x', () => world.sleep(2500));
+    const work = async (record) => {
+      await slowOnce(record.value);
+      await invoice(record);
+    };
+    const mails = [];
+    const handler = async (record) => {
+      if (record.partition === 0) return Promise.race([work(record), world.sleep(1000).then(fail)]);
+      mails.push(record.value);
+      if (record.value === 'b') await consumer.commit();
+    };
+    void consumer.run(handler, settings);
+    await world.brokers.pass(10_000);
+    world.logs.append(TOPIC, 0, ['x']);
+    await world.brokers.pass(20_000);
+    assert.deepEqual([world.output.join(''), mails.join('')], ['x', 'abcc']);
+  });
+}
+
+for (const usesTransactions of [false, true]) {
+  test(`a recreated topic's records at the offsets of dead letters are delivered ${usesTransactions ? 'with' : 'without'} transactions`, async (context) => {
+    const { world, consumer, invoice } = setUp(context, ['a-x'], { until: 'forever' });
+    const seen = [];
+    void consumer.run((record) => {
+      seen.push(record.value);
+      if (record.value === 'x') fail();
+      return usesTransactions && record.value === 'a' && invoice(record);
+    }, STRICT);
+    await world.brokers.pass(5000);
+    world.brokers.topics[0] = { ...world.brokers.topics[0], topicId: 'c9tRS7h4TJ2Vt43Dp85v2A' };
+    world.logs.partitions.clear();
+    world.logs.append(TOPIC, 0, [...'bcde']);
+    await world.brokers.pass(20_000);
+    assert.equal(seen.join(''), 'a-xbcde');
+  });
+}
+
 test('concurrent transactions give a quiet partition an offset if the group starts at the latest one', async (context) => {
   const { world, consumer, invoice, result } = setUp(context, ['-', '--', '---'], {
     offsetReset: 'latest',
