@@ -136,6 +136,24 @@ test('a getter neither reveals its value nor makes a description fail', () => {
   assert.doesNotMatch(inspect(sanitizeError(withCause(cause))), /SECRET/);
 });
 
+test("an error's getters run only when the logger reads them", () => {
+  let calls = 0;
+  class ApiError extends Error {
+    response = { status: 503 };
+    get body() {
+      return ++calls;
+    }
+  }
+  const error = Object.defineProperties(new ApiError(), {
+    token: { enumerable: true, get: () => ++calls && 'SECRET' },
+    url: { enumerable: true, get: () => ++calls && HREF },
+  });
+  const copy = sanitizeError(error);
+  assert.doesNotMatch(inspect(copy), /SECRET/);
+  assert.equal(calls, 0);
+  assert.deepEqual([copy.body, copy.token, copy.url], [1, 'SECRET', undefined]);
+});
+
 test('descriptions keep collections and class names', () => {
   class Order {
     id = 7;

@@ -8,7 +8,7 @@ import { type InspectOptions, inspect, types } from 'node:util';
 const MAX_OBJECTS = 1000;
 const MAX_DEPTH = 50;
 /** These are often inherited getters, which may not work on a copy. */
-const STANDARD_KEYS = ['name', 'message', 'stack', 'code', 'cause', 'errors'];
+const STANDARD_KEYS: readonly PropertyKey[] = ['name', 'message', 'stack', 'code', 'cause', 'errors'];
 
 /** These print their URL, headers or parameters from private state, so only their fields are used. */
 const HTTP_TYPE = /^\[object (Request|Response|(Axios)?Headers|URLSearchParams|FormData)\]$/;
@@ -106,13 +106,18 @@ class Sanitizer {
   #copyProperties(source: object, copy: object, keys: readonly PropertyKey[], depth: number): void {
     const enumerable = new Set<PropertyKey>(enumerableKeys(source));
     for (const key of keys) {
+      // A getter may have side effects, and `inspect` hides its value, so it runs only if the logger reads it.
+      if (isGetter(source, key) && !STANDARD_KEYS.includes(key)) {
+        this.hasRemoved = true;
+        defineGetter(copy, key, () => this.#readSafely(source, key, depth), isError(source) && enumerable.has(key));
+        continue;
+      }
       const value = read(source, key);
       if (typeof value === 'function' && !Object.hasOwn(source, key)) continue;
       const isKept = keeps(key, value);
       this.hasRemoved ||= !isKept;
       // An inherited getter may not work on the copy, so it is shadowed.
       if (!isKept && !(key in copy)) continue;
-      // `inspect` does not call getters, so their values must not become visible.
       const isHidden = !isError(source) && isGetter(source, key);
       const kept = !isKept ? undefined : key === 'message' && !isObject(value) ? value : this.copy(value, depth + 1);
       const isEnumerable = isKept && !isHidden && enumerable.has(key);
@@ -123,9 +128,15 @@ class Sanitizer {
   /** A getter or formatter that reads private fields, or ones that were removed, fails on the copy. It then uses the original. */
   #repairInherited(source: object, copy: object, depth: number): void {
     for (let type = Object.getPrototypeOf(copy); type !== null; type = Object.getPrototypeOf(type)) {
-      for (const key of Reflect.ownKeys(type).filter((each) => throws(() => Reflect.get(copy, each)))) {
-        const value = read(source, key);
-        define(copy, key, keeps(key, value) ? this.copy(value, depth + 1) : undefined);
+      for (const key of Reflect.ownKeys(type)) {
+        if (!isGetter(type, key) || Object.hasOwn(copy, key) || key === '__proto__') continue;
+        defineGetter(copy, key, () => {
+          try {
+            return Reflect.get(type, key, copy);
+          } catch {
+            return this.#readSafely(source, key, depth);
+          }
+        });
       }
     }
     if ('toString' in copy && throws(() => String(copy))) define(copy, 'toString', () => shortenUrl(String(source)));
@@ -134,6 +145,11 @@ class Sanitizer {
     const toJSON = read(copy, 'toJSON');
     if (typeof toJSON === 'function' && throws(() => toJSON.call(copy)))
       define(copy, 'toJSON', () => this.copy(toJSON.call(source), depth + 1));
+  }
+
+  #readSafely(source: object, key: PropertyKey, depth: number): unknown {
+    const value = read(source, key);
+    return keeps(key, value) ? this.copy(value, depth + 1) : undefined;
   }
 
   #replace(value: unknown, replacement: unknown): unknown {
@@ -209,6 +225,12 @@ function read(source: object, key: PropertyKey): unknown {
 
 function define(target: object, key: PropertyKey, value: unknown, enumerable = false): void {
   Object.defineProperty(target, key, { value, enumerable, writable: true, configurable: true });
+}
+
+/** A logger may assign to the property, which then holds that value. */
+function defineGetter(target: object, key: PropertyKey, get: () => unknown, enumerable = false): void {
+  const set = (value: unknown) => define(target, key, value, enumerable);
+  Object.defineProperty(target, key, { get, set, enumerable, configurable: true });
 }
 
 function throws(action: () => unknown): boolean {
