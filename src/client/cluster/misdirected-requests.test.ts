@@ -4,6 +4,7 @@ import { fetch } from '../../common/protocol/apis/fetch.ts';
 import { heartbeat } from '../../common/protocol/apis/heartbeat.ts';
 import { offsetFetch } from '../../common/protocol/apis/offset-fetch.ts';
 import { produce } from '../../common/protocol/apis/produce.ts';
+import { shareFetch } from '../../common/protocol/apis/share-fetch.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { MisdirectedRequests } from './misdirected-requests.ts';
 
@@ -15,6 +16,7 @@ const fetched = (...codes: number[]) => ({
   errorCode: NONE,
   responses: [{ topicId: 'id', partitions: codes.map((errorCode, partitionIndex) => ({ partitionIndex, errorCode })) }],
 });
+const acquired = { responses: [{ topicId: 'other', partitions: [{ partitionIndex: 0, acquiredRecords: [{}] }] }] };
 
 for (const [title, api, intervalMs, responseAt, expectedMs] of [
   ['a partition that is always rejected', produce, 1000, () => produced(0, NOT_LEADER), 4000],
@@ -26,6 +28,8 @@ for (const [title, api, intervalMs, responseAt, expectedMs] of [
   ['leaders that move one after another', produce, 1000, (count) => produced(count, NOT_LEADER), undefined],
   ['a leader that moves back and forth', produce, 1000, (count) => produced(0, count % 3 && NOT_LEADER), undefined],
   ['rare rejections', produce, 300_000, () => produced(0, NOT_LEADER), undefined],
+  ['a share session without records', shareFetch, 1000, () => fetched(NOT_LEADER), 4000],
+  ['a share session with records', shareFetch, 1000, (count) => (count ? fetched(NOT_LEADER) : acquired), undefined],
   ['another error', produce, 1000, () => produced(0, NOT_ENOUGH_REPLICAS), undefined],
 ]) {
   test(`${title}: ${expectedMs === undefined ? 'no reconnect' : `a reconnect after ${expectedMs} ms`}`, () => {

@@ -33,6 +33,7 @@ interface Entry {
   readonly index?: number;
   readonly partition?: number;
   readonly partitionIndex?: number;
+  readonly acquiredRecords?: readonly unknown[];
   readonly responses?: readonly Entry[];
   readonly groups?: readonly Entry[];
   readonly topics?: readonly Entry[];
@@ -56,9 +57,13 @@ export class MisdirectedRequests {
   /** By API and partition or group, because a follower accepts fetches for some partitions and rejects the others. */
   readonly #rejections = new Map<string, Rejections>();
   #lastRejectionMs = -Infinity;
+  /** Acquired records show that the peer is their leader, and a reconnect would release their locks. */
+  #hasAcquired = false;
 
   /** Call for each response of a routed API. */
   suggestWrongBroker(api: Api, response: Entry, nowMs: number): boolean {
+    this.#hasAcquired ||= api.name === 'ShareFetch' && hasAcquiredRecords(response);
+    if (this.#hasAcquired) return false;
     if (nowMs - this.#lastRejectionMs > MAX_GAP_MS) {
       if (this.#rejections.size > 0) this.#rejections.clear();
       if (!hasRejection(response)) return false;
@@ -88,6 +93,10 @@ export class MisdirectedRequests {
 
 function hasRejection(entry: Entry): boolean {
   return isRejected(entry) || childrenOf(entry).some(hasRejection);
+}
+
+function hasAcquiredRecords(entry: Entry): boolean {
+  return Boolean(entry.acquiredRecords?.length) || childrenOf(entry).some(hasAcquiredRecords);
 }
 
 function isRejected({ errorCode, partitionErrorCode }: Entry): boolean {
