@@ -681,6 +681,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
       const message = 'the consumer auto-commits offsets, which would include those of aborted transactions';
       throw new UnsafeTransactionError('INVALID_OPTION', message, { remedy: 'Set autoCommit to false.' });
     }
+    this.handlerInput.onTransactionOutsideCall();
     try {
       // The coordinator would accept a commit that omits the lost partitions.
       if (this.#assigned.hasLostOpenRecords) throw this.#offsetManager.partitionsLost();

@@ -50,6 +50,7 @@ export class HandlerInput {
   /** Whether another member may process such records again. */
   #hasLostFinished = false;
   #usesTransactions = false;
+  #commitsOutsideCalls = false;
   /** The failures of each partition's record that `rewindForRetry` delivers again. */
   readonly #retries = new WeakMap<AssignedPartition, { readonly offset: Offset; readonly failures: Failures }>();
   /** Only `rewind` carries an entry over to the next position, so a seek or a reassignment delivers every record. */
@@ -62,6 +63,15 @@ export class HandlerInput {
 
   onTransactionStarted(): void {
     this.#usesTransactions = true;
+  }
+
+  onTransactionOutsideCall(): void {
+    this.#commitsOutsideCalls = true;
+  }
+
+  /** False if all transactions have belonged to calls. A late one is then the work of a call that has timed out, not a timer's flush. */
+  get mayFlushLater(): boolean {
+    return this.#commitsOutsideCalls || !this.#usesTransactions;
   }
 
   onFinishedWithoutCommit({ window: { assigned }, delivered }: HandledRecord): void {

@@ -53,6 +53,8 @@ export class OffsetManager {
   readonly #link: CoordinatorLink | undefined;
   readonly #assigned: AssignedPartitions;
   readonly #initial: InitialPartitions;
+  /** The partitions for which a commit was sent, other than that of their start. */
+  readonly #beyondStart = new WeakSet<AssignedPartition>();
   #membership: GroupMembership | undefined;
   #timer: Timer | undefined;
   #autoCommitInFlight: Promise<void> | undefined;
@@ -129,13 +131,18 @@ export class OffsetManager {
     await this.tryCommit(this.#dueOffsets(assigned));
   }
 
+  /** Whether the group needs the partition's start offset, and committing it would overwrite no other commit. */
+  needsStart(assigned: AssignedPartition): boolean {
+    return !this.#beyondStart.has(assigned) && assigned.progress.offsetToCommit('start') !== undefined;
+  }
+
   /** A commit that a rebalance may be waiting for. It has a time limit, and resolves with false instead of rejecting. */
-  async tryCommit(offsets: readonly OffsetToCommit[]): Promise<boolean> {
+  async tryCommit(offsets: readonly OffsetToCommit[], { isStart = false } = {}): Promise<boolean> {
     if (offsets.length === 0) return true;
     const signal = new AbortController();
     const timer = this.#cluster.dependencies.clock.after(REVOCATION_COMMIT_TIMEOUT_MS, () => signal.abort());
     try {
-      await this.commit(offsets, signal.signal, { outlastsRebalance: true });
+      await this.commit(offsets, signal.signal, { outlastsRebalance: true, isStart });
       return true;
     } catch (error) {
       publish('commit-failed', { groupId: this.#link?.key, error: asSluiceError(error) });
@@ -148,9 +155,13 @@ export class OffsetManager {
   /**
    * Rejects with the broker's error or NO_GROUP. A cooperative member keeps its partitions while it rejoins, but the
    * coordinator rejects commits until the leader has sent the assignment. `outlastsRebalance` keeps retrying until
-   * then.
+   * then. With `isStart`, each attempt leaves out the partitions that no longer need their start.
    */
-  commit(given: readonly OffsetToCommit[], signal?: AbortSignal, { outlastsRebalance = false } = {}): Promise<void> {
+  commit(
+    given: readonly OffsetToCommit[],
+    signal?: AbortSignal,
+    { outlastsRebalance = false, isStart = false } = {},
+  ): Promise<void> {
     if (given.length === 0) return Promise.resolve();
     // Before a retry, the consumer may have moved on to a new topic with the same name.
     const offsets = this.#assigned.withOrigins(given);
@@ -160,7 +171,9 @@ export class OffsetManager {
       const isLost = owned.some((each) => each !== undefined && (each.isLost || this.#assigned.get(each) !== each));
       if (isLost) throw this.partitionsLost();
       const state = this.#membership?.state;
-      await this.#commitOnce(offsets, outlastsRebalance && (state === 'joining' || state === 'syncing'));
+      const isJoining = outlastsRebalance && (state === 'joining' || state === 'syncing');
+      const due = isStart ? offsets.filter((_, index) => this.needsStart(owned[index]!)) : offsets;
+      await this.#commitOnce(due, { isJoining, isStart });
     });
   }
 
@@ -188,7 +201,7 @@ export class OffsetManager {
       );
   }
 
-  async #commitOnce(given: readonly OffsetToCommit[], isJoining = false): Promise<void> {
+  async #commitOnce(given: readonly OffsetToCommit[], { isJoining = false, isStart = false } = {}): Promise<void> {
     const link = this.#requireGroup();
     const offsets = this.withoutDeletedTopics(given);
     if (offsets.length === 0) return;
@@ -200,6 +213,8 @@ export class OffsetManager {
     }
     const { clock } = this.#cluster.dependencies;
     const sentMs = clock.monotonicMs();
+    const owned = offsets.flatMap((each) => this.#assigned.get(each) ?? []);
+    if (!isStart) for (const each of owned) this.#beyondStart.add(each);
     const code = await commitOffsets(link, identity, offsets);
     this.counters.commits++;
     this.counters.commitMs += clock.monotonicMs() - sentMs;

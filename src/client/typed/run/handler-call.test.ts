@@ -438,6 +438,43 @@ test('concurrent transactions give a quiet partition an offset if the group star
   assert.deepEqual(result(), ['aa', '', 2, 3, 3]);
 });
 
+test('a start offset that cannot be committed delays only the first transaction', async (context) => {
+  const { world, consumer, invoice, result } = setUp(context, ['-', '-'], { offsetReset: 'latest', until: 'forever' });
+  void consumer.run((record) => invoice(record), { concurrency: 2 });
+  await world.brokers.pass(2000);
+  world.group.commitCodes.push(...Array(1000).fill(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS));
+  world.logs.append(TOPIC, 0, [...'abc']);
+  await world.brokers.pass(7000);
+  assert.equal(result()[0], 'abc');
+  world.group.commitCodes.length = 0;
+  await world.brokers.pass(5000);
+  assert.equal(world.committed(1), 1);
+});
+
+test("the retry of a start offset does not overwrite a handler's commit", async (context) => {
+  const { world, consumer, invoice } = setUp(context, ['-', '-'], { offsetReset: 'latest', until: 'forever' });
+  const commit = ({ topic, partition }) => consumer.commit([{ topic, partition, offset: 2 }]);
+  void consumer.run((record) => (record.partition === 0 ? invoice(record) : commit(record)), { concurrency: 2 });
+  await world.brokers.pass(2000);
+  world.group.commitCodes.push(...Array(1000).fill(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS));
+  world.logs.append(TOPIC, 0, ['a']);
+  await world.brokers.pass(2000);
+  world.group.commitCodes.length = 0;
+  world.logs.append(TOPIC, 1, ['b']);
+  await world.brokers.pass(5000);
+  assert.deepEqual([world.committed(0), world.committed(1)], [2, 2]);
+});
+
+test('the transaction of a timed-out call cannot commit after a retry without one', async (context) => {
+  const { world, consumer, invoice, result } = setUp(context, ['axb'], { until: 'forever' });
+  const timeOut = onceAt('x', () =>
+    Promise.race([world.sleep(3000).then(() => invoice({ value: 'x' })), world.sleep(1000).then(fail)]),
+  );
+  void consumer.run((record) => (record.value === 'x' ? timeOut('x') : invoice(record)));
+  await world.brokers.pass(5000);
+  assert.deepEqual(result(), ['ab', '', 3]);
+});
+
 for (const [when, target, copies, expected] of [
   ['in a later batch', 'd', 1, 'abccd'],
   ['with several outputs per record', 'b', 2, 'aaaabbccdd'],

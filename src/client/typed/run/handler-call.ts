@@ -50,8 +50,8 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
   }
 
   /**
-   * A failed call counts as resolved once its retry has returned without a transaction. Such a handler commits from a timer,
-   * which inherits the context of the call that has started it.
+   * A failed call counts as resolved once its retry has returned without a transaction, if the handler may commit from a timer.
+   * A timer inherits the context of the call that has started it.
    */
   get hasResolved(): boolean {
     return this.#status === 'resolved' || this.#attempts.isBuffered;
@@ -121,7 +121,7 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
     if (this.#offsets === 'none' || this.#offsets === 'pending') {
       // An earlier attempt has already committed the output.
       if (this.#record.state.failures.output !== 'none') return;
-      this.#attempts.isBuffered = this.#offsets === 'none';
+      this.#attempts.isBuffered = this.#offsets === 'none' && this.#consumer.handlerInput.mayFlushLater;
       this.#consumer.handlerInput.onFinishedWithoutCommit(this.#record);
       return;
     }
