@@ -83,6 +83,21 @@ it('a batch job that commits one partition per run is only slow, however its run
   }
 });
 
+it('a member that stays at one record is stuck, even if other members have just stopped cleanly', async () => {
+  await using broker = await startTestBroker({ config: CONFIG });
+  const bootstrapServers = `127.0.0.1:${broker.port}`;
+  await using client = new Client({ brokers: bootstrapServers });
+  await using cluster = new Cluster({ bootstrapServers });
+  await client.admin().createTopic({ name: 'parcels', partitions: 1 });
+  await client.producer().send({ topic: 'parcels', value: 'x', timestamp: 1 });
+  const place = { topic: 'parcels', partition: 0 };
+  const stops = [1000, 2000, Date.now()].map((at) => ({ at, endOffset: 1, isClean: true }));
+  const offsets = [{ ...place, offset: 0, unchangedSince: 500, stops }];
+  const group = { id: 'scaled', type: 'classic', members: [{ id: 'm', assignment: [place] }], offsets };
+  const { stuck, stopped } = await findStandstills(cluster, [group], { endOf: () => 1 });
+  assert.deepEqual([stuck.map(({ member }) => member), stopped], [['m'], []]);
+});
+
 for (const protocol of ['classic', 'consumer'] as const) {
   describe(`an empty ${protocol} group`, () => {
     it('gets a note, until its offset moves, if its consumer keeps closing at one offset', async () => {

@@ -38,6 +38,15 @@ test('members that ran side by side count as one stop', async () => {
   assert.deepEqual(stopTimes(turnover), [10]);
 });
 
+test('members that are evicted together leave evidence of their hang', async () => {
+  const turnover = new MemberTurnover(async () => 8);
+  const evict = (id: string, size: number, at: number) =>
+    turnover.onDeparture(at, departure(id, { size, rebalanceTimeoutMs: 30_000 }));
+  for (const id of ['a', 'b']) turnover.onJoin(1, id);
+  await Promise.all([evict('a', 2, 60_000), evict('b', 1, 60_001)]);
+  assert.equal(turnover.describe(ORDERS, COMMITTED).stalledSince, 42_001);
+});
+
 test('the first and the latest stops of each kind are kept until the offset moves', async () => {
   const turnover = new MemberTurnover(async () => 8);
   for (let run = 1; run <= 20; run++) {

@@ -59,6 +59,8 @@ export class MemberTurnover {
   /** By partition name. Each stop rebuilds it, so it has no more entries than the group had offsets. */
   #evidence: ReadonlyMap<string, Evidence> = new Map();
   #isRecording = false;
+  /** The latest stop that waits for the one being recorded. */
+  #nextStop: { readonly stop: Omit<Stop, 'endOffset'>; readonly offsets: GroupOffsets } | undefined;
 
   constructor(endOffsetOf: EndOffsetOf) {
     this.#endOffsetOf = endOffsetOf;
@@ -72,7 +74,7 @@ export class MemberTurnover {
     this.#stall = undefined;
   }
 
-  /** Resolves when the stop has been recorded. */
+  /** Resolves when the stop has been recorded, or at once if it has to wait for another. */
   async onDeparture(nowMs: Timestamp, departure: Departure): Promise<void> {
     const { group, member, offsets = new Map(), hasLeft, silentMs } = departure;
     const topics = [...offsets.keys()].filter((topic) => group.isSubscribedTo(topic));
@@ -85,11 +87,19 @@ export class MemberTurnover {
     // Members that ran side by side count once, so stopping or losing many of them is not a loop.
     const isSuccessor = (this.#recentJoins.get(member?.memberId ?? '') ?? 0) >= this.#lastSeenAt;
     this.#recentJoins.delete(member?.memberId ?? '');
-    if ((!isSuccessor && stalledSince === undefined) || this.#isRecording) return;
+    if (!isSuccessor && stalledSince === undefined) return;
     this.#lastSeenAt = nowMs - silentMs;
+    this.#nextStop = { stop: { at: nowMs, isClean }, offsets };
+    if (!this.#isRecording) await this.#recordStops();
+  }
+
+  async #recordStops(): Promise<void> {
     this.#isRecording = true;
     try {
-      this.#evidence = await this.#evidenceWith({ at: nowMs, isClean }, offsets);
+      for (let next = this.#nextStop; next !== undefined; next = this.#nextStop) {
+        this.#nextStop = undefined;
+        this.#evidence = await this.#evidenceWith(next.stop, next.offsets);
+      }
     } finally {
       this.#isRecording = false;
     }

@@ -101,7 +101,8 @@ export async function findStandstills(
     ),
   );
   // Spend the limited reads on stalled members first.
-  const urgencyOf = ({ suspicion, memberSince }: Lagging) => (suspicion === 'stopped' ? -1 : +isLongAgo(memberSince));
+  const urgencyOf = ({ member, suspicion, memberSince }: Lagging) =>
+    member === NO_MEMBER && suspicion === 'stopped' ? -1 : +isLongAgo(memberSince);
   const candidates = byGroup.flat().sort((left, right) => urgencyOf(right) - urgencyOf(left) || right.lag - left.lag);
   if (candidates.length > 0 && (await mayCommitsFail(cluster))) return { stuck: [], waiting: [], mayCommitsFail: true };
   const [stuck, waiting]: [Omit<StuckPartition, 'isOnlySuspect'>[], WaitingPartition[]] = [[], []];
@@ -137,8 +138,8 @@ export async function findStandstills(
     // A slow member that visits its partitions in turn is at least half as far behind in one of the others.
     const recent = nowMs - Math.min(stuckAfterMs, stuckMs / 2);
     const keepsUpElsewhere = !isStalled && (await reads.keepsUpElsewhere(candidate, recent, isLongAgo));
-    // Stops may be harmless, unless no consumer can pass or the current one has been idle for too long by itself.
-    const isIdle = member !== NO_MEMBER && idleMs >= stuckAfterMs && isLongAgo(evidence?.stoppedAt.at(-1) ?? 0);
+    // Stops may be harmless, but they do not excuse a current member: those that stopped may have been its siblings.
+    const isIdle = member !== NO_MEMBER && idleMs >= stuckAfterMs;
     const isAmbiguous = evidence?.failure === 'stopped' && !isBarrier(at) && !isIdle;
     if (!isStalled && !keepsUpElsewhere) waiting.push({ ...place, at });
     else if (isAmbiguous) stopped.push({ ...place, ...found, failure, keepsUpElsewhere, isOnlySuspect: false });

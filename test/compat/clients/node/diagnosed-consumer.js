@@ -11,9 +11,10 @@ const {
   name,
   client,
   onPoison,
-  idleMs = 300,
   onIdle = 'close',
   peeks,
+  // A busy machine can take long to deliver the record that a run expects.
+  idleMs = onPoison || peeks ? 60_000 : 300,
   options,
 } = JSON.parse(process.argv[2]);
 
