@@ -59,6 +59,14 @@ test("the image's empty directories under /tmp are used only if they are mounted
   assert.equal(directory('tmp'), '/tmp/kafka-logs');
 });
 
+test('a link to a volume inside a data directory under /tmp fails startup, instead of leaving the volume unused', () => {
+  mount('tmp/kafka-logs/data/meta.properties');
+  const volume = 'tmp/kafka-logs/data';
+  for (const variables of [{}, { KAFKA_LOG_DIRS: join(root, 'tmp/kafka-logs/') }])
+    assert.throws(() => load(variables, { volume }), /kafka-logs is not on a volume/);
+  assert.equal(load({ KAFKA_LOG_DIRS: join(root, volume) }, { volume }).text('log.dirs'), join(root, volume));
+});
+
 test('data is stored in whichever volume is mounted', () => {
   const directory = (volume = ''): string => load({}, { volume }).text('log.dirs')!.slice(root.length);
   mount('bitnami/kafka/data/other');

@@ -8,6 +8,7 @@ import { listenersAt } from '../listeners.ts';
 import type { BrokerConfigSources } from '../load-broker-config.ts';
 import { parseProperties } from '../properties-file.ts';
 import { applyBitnami, applyBitnamiTls, bitnamiOptionName, ignoreBitnamiTls, takeBitnamiVariables } from './bitnami.ts';
+import { applyDataDirectory } from './data-directory.ts';
 import { dropFulfilledOptions, dropListedVariables, reasonToIgnore } from './ignored-options.ts';
 import { takeInitialTopics } from './initial-topics.ts';
 import { type ContainerFiles, ContainerSettings } from './settings.ts';
@@ -19,12 +20,6 @@ export const MOUNTED_FILES: readonly string[] = [
   '/opt/bitnami/kafka/config/server.properties',
 ];
 const SECRETS = '/etc/kafka/secrets';
-const DATA_DIRECTORY = '/var/lib/kafka/data';
-const BITNAMI_DATA_DIRECTORY = '/bitnami/kafka/data';
-/** These directories exist in the image, so that a new volume inherits their owner. */
-const BITNAMI_VOLUMES = ['/bitnami', '/bitnami/kafka', BITNAMI_DATA_DIRECTORY];
-/** The defaults of Apache's image. They also exist in this image, so their existence does not mean that they are in use. */
-const OTHER_DATA_DIRECTORIES = ['/tmp/kraft-combined-logs', '/tmp/kafka-logs'];
 /** The launch scripts test these with `-z`, so an empty value counts as unset. */
 const UNSET_IF_EMPTY: readonly string[] = ['listeners', 'advertised.listeners', 'log.dirs', 'process.roles'];
 /** Kubernetes sets these for a service whose name begins with `kafka`. */
@@ -54,7 +49,7 @@ export function containerSources(sources: BrokerConfigSources, files: ContainerF
   // With ZooKeeper, the id is stored there.
   if (settings.get('zookeeper.connect') === undefined)
     settings.setDefault('sluice.cluster.id', clusterId, 'CLUSTER_ID');
-  if (settings.get('log.dir') === undefined) settings.setDefault('log.dirs', dataDirectory(settings));
+  applyDataDirectory(settings);
   if (settings.get('sluice.console.remote.enable')?.toLowerCase() === 'true')
     settings.setDefault('sluice.http.listener', '[::]:8092');
   if (settings.problems.length > 0) {
@@ -152,27 +147,4 @@ function applyStores(settings: ContainerSettings, stores: readonly StoreVariable
   const trust = settings.get('ssl.truststore.location') ?? settings.get('ssl.truststore.certificates');
   if (hasTls && stores.length > 0 && asksForCertificates && trust === undefined)
     settings.problems.push('KAFKA_SSL_TRUSTSTORE_FILENAME: is missing, and ssl.client.auth needs it');
-}
-
-/** A compose file that mounts a volume for the default directory of its image must keep its data there. */
-function dataDirectory(settings: ContainerSettings): string {
-  if (settings.find([`${DATA_DIRECTORY}/meta.properties`]) !== undefined) return settings.path(DATA_DIRECTORY);
-  const hasBitnamiVolume = BITNAMI_VOLUMES.some((each) => {
-    const path = settings.find([each]);
-    return path !== undefined && settings.files.isVolumeRoot(path);
-  });
-  const hasBitnamiData = settings.find([`${BITNAMI_DATA_DIRECTORY}/meta.properties`]) !== undefined;
-  if (hasBitnamiVolume || hasBitnamiData) return settings.path(BITNAMI_DATA_DIRECTORY);
-  const others = OTHER_DATA_DIRECTORIES.map((each) => settings.path(each));
-  return others.find((path) => isInUse(path, settings.files)) ?? settings.path(DATA_DIRECTORY);
-}
-
-function isInUse(directory: string, { fileSystem, isVolumeRoot }: ContainerFiles): boolean {
-  if (!fileSystem.exists(directory)) return false;
-  try {
-    return isVolumeRoot(directory) || fileSystem.list(directory).length > 0;
-  } catch {
-    // An unreadable directory may hold data. Startup reports the error.
-    return true;
-  }
 }
