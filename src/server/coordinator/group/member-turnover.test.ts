@@ -58,6 +58,29 @@ test('the first and the latest stops of each kind are kept until the offset move
   assert.equal(stopTimes(turnover, { offset: 7, unchangedSince: 3000 }), undefined);
 });
 
+test('each partition has only the stops since its offset last moved', async () => {
+  const turnover = new MemberTurnover(async () => 8);
+  const moved = { offset: 7, unchangedSince: 250 };
+  const offsets = new Map([
+    [
+      'orders',
+      new Map([
+        [0, COMMITTED],
+        [1, moved],
+        [2, { offset: 8, unchangedSince: 0 }],
+      ]),
+    ],
+  ]);
+  for (const at of [100, 200, 300]) {
+    turnover.onJoin(at - 50, 'm');
+    await turnover.onDeparture(at, { ...departure('m'), offsets });
+  }
+  const counts = [...offsets.get('orders')].map(
+    ([partition, committed]) => turnover.describe({ topic: 'orders', partition }, committed).stops?.length,
+  );
+  assert.deepEqual(counts, [3, 1, undefined]);
+});
+
 test('a stop is no evidence if there is no lag, or if the lag is unknown', async () => {
   for (const endOffset of [7, undefined]) {
     const turnover = new MemberTurnover(async () => endOffset);

@@ -4,7 +4,8 @@
  * evidence for diagnostics, and is not persisted.
  */
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
-import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../../common/base/units.ts';
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
+import type { Offset, Timestamp, TopicPartition } from '../../../common/base/units.ts';
 import type { CommittedOffset } from './offsets/committed-offsets.ts';
 
 type Committed = Pick<CommittedOffset, 'offset' | 'unchangedSince'>;
@@ -25,17 +26,15 @@ export interface Departure {
   readonly silentMs: number;
 }
 
-/** The OffsetFetch schema describes the fields. */
+/** The OffsetFetch schema describes these fields. */
 interface Stop {
   readonly at: Timestamp;
-  readonly endOffset: Offset;
   readonly isClean: boolean;
 }
 
-interface Evidence {
-  /** Identifies the committed offset, even if the group returns to it later. */
-  readonly unchangedSince: Timestamp;
-  readonly stops: readonly Stop[];
+interface RecordedStop extends Stop {
+  /** By topic and partition, for those with lag. An object for each would take more memory than the committed offsets do. */
+  readonly endOffsets: ReadonlyMap<string, readonly (Offset | undefined)[]>;
 }
 
 /** For clean and unclean stops each, so that a few peeks do not hide a crash loop. */
@@ -56,18 +55,17 @@ export class MemberTurnover {
   #stall: { readonly since: Timestamp; readonly leftAt: Timestamp } | undefined;
   /** The group may also have offsets for topics that it no longer reads. */
   #topics: readonly string[] = [];
-  /** By partition name. Each stop rebuilds it, so it has no more entries than the group had offsets. */
-  #evidence: ReadonlyMap<string, Evidence> = new Map();
+  #stops: readonly RecordedStop[] = [];
   #isRecording = false;
   /** The latest stop that waits for the one being recorded. */
-  #nextStop: { readonly stop: Omit<Stop, 'endOffset'>; readonly offsets: GroupOffsets } | undefined;
+  #nextStop: { readonly stop: Stop; readonly offsets: GroupOffsets } | undefined;
 
   constructor(endOffsetOf: EndOffsetOf) {
     this.#endOffsetOf = endOffsetOf;
   }
 
   onJoin(nowMs: Timestamp, memberId: string): void {
-    if (this.#isResting && this.#evidence.size === 0) this.resumedAt = nowMs;
+    if (this.#isResting && this.#stops.length === 0) this.resumedAt = nowMs;
     this.#isResting = false;
     this.#recentJoins.set(memberId, nowMs);
     this.#lastJoinAt = nowMs;
@@ -98,7 +96,9 @@ export class MemberTurnover {
     try {
       for (let next = this.#nextStop; next !== undefined; next = this.#nextStop) {
         this.#nextStop = undefined;
-        this.#evidence = await this.#evidenceWith(next.stop, next.offsets);
+        const { stop, offsets } = next;
+        const recorded = await this.#withEndOffsets(stop, offsets);
+        this.#stops = withinLimit([...this.#stops, recorded].filter((each) => isEvidence(each, offsets)));
       }
     } finally {
       this.#isRecording = false;
@@ -106,8 +106,11 @@ export class MemberTurnover {
   }
 
   /** The OffsetFetch fields of a committed offset. */
-  describe({ topic, partition }: TopicPartition, committed: Committed) {
-    const stops = this.#stopsAt(partitionName(topic, partition), committed);
+  describe(partition: TopicPartition, committed: Committed) {
+    const stops = this.#stops.flatMap((stop) => {
+      const endOffset = endOffsetAt(stop, partition, committed);
+      return endOffset === undefined ? [] : [{ at: stop.at, isClean: stop.isClean, endOffset }];
+    });
     const restartedAt = stops.filter(({ isClean }) => !isClean).map(({ at }) => at);
     const stall = this.#stall;
     const hasStalled = stall !== undefined && stall.leftAt === stops.at(-1)?.at;
@@ -124,34 +127,38 @@ export class MemberTurnover {
     return this.#lastJoinAt <= since && !this.#topics.some(hasAdvanced) ? since : undefined;
   }
 
-  async #evidenceWith(stop: Omit<Stop, 'endOffset'>, offsets: GroupOffsets): Promise<Map<string, Evidence>> {
-    const evidence = new Map<string, Evidence>();
-    const subscribed = new Set(this.#topics);
-    const record = async (topic: string, partition: number, committed: Committed) => {
-      const name = partitionName(topic, partition);
-      const endOffset =
-        (subscribed.has(topic) ? await this.#endOffsetOf({ topic, partition }) : undefined) ?? -Infinity;
-      const earlier = this.#stopsAt(name, committed);
-      const stops = endOffset > committed.offset ? withStop(earlier, { ...stop, endOffset }) : earlier;
-      if (stops.length > 0) evidence.set(name, { unchangedSince: committed.unchangedSince, stops });
-    };
-    await Promise.all(
-      [...offsets].flatMap(([topic, partitions]) =>
-        Array.from(partitions, ([partition, committed]) => record(topic, partition, committed)),
-      ),
+  async #withEndOffsets({ at, isClean }: Stop, offsets: GroupOffsets): Promise<RecordedStop> {
+    const endOffsets = new Map<string, Offset[]>();
+    const lookups = this.#topics.flatMap((topic) =>
+      Array.from(offsets.get(topic) ?? [], async ([partition, { offset }]) => {
+        const endOffset = (await this.#endOffsetOf({ topic, partition })) ?? -Infinity;
+        if (endOffset > offset) getOrCreate(endOffsets, topic, () => [])[partition] = endOffset;
+      }),
     );
-    return evidence;
-  }
-
-  #stopsAt(name: string, { unchangedSince }: Committed): readonly Stop[] {
-    const known = this.#evidence.get(name);
-    return known?.unchangedSince === unchangedSince ? known.stops : [];
+    await Promise.all(lookups);
+    return { at, isClean, endOffsets };
   }
 }
 
+/** Undefined if the partition had no lag at the stop, or if its offset has moved since. */
+function endOffsetAt(
+  stop: RecordedStop,
+  { topic, partition }: TopicPartition,
+  committed: Committed,
+): Offset | undefined {
+  return committed.unchangedSince <= stop.at ? stop.endOffsets.get(topic)?.[partition] : undefined;
+}
+
+function isEvidence(stop: RecordedStop, offsets: GroupOffsets): boolean {
+  for (const topic of stop.endOffsets.keys()) {
+    for (const [partition, committed] of offsets.get(topic) ?? [])
+      if (endOffsetAt(stop, { topic, partition }, committed) !== undefined) return true;
+  }
+  return false;
+}
+
 /** The first stop of each kind is kept, because it shows when the problem began. */
-function withStop(stops: readonly Stop[], stop: Stop): Stop[] {
-  const alike = stops.filter(({ isClean }) => isClean === stop.isClean);
-  const dropped = alike.length < MAX_STOPS ? undefined : alike[1];
-  return [...stops.filter((each) => each !== dropped), stop];
+function withinLimit(stops: readonly RecordedStop[]): RecordedStop[] {
+  const alike = stops.filter(({ isClean }) => isClean === stops.at(-1)?.isClean);
+  return stops.filter((each) => alike.length <= MAX_STOPS || each !== alike[1]);
 }
