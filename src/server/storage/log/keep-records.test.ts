@@ -100,6 +100,27 @@ test('former logs that are named like copies do not count towards the limit', ()
   assert.equal(messages[0].bytes, BATCH_BYTES);
 });
 
+test('an unreadable stray log does not prevent a truncation', async () => {
+  const dependencies = testDependencies();
+  const fileSystem = Object.create(dependencies.fileSystem, {
+    list: {
+      value: (path: string) => {
+        if (path.endsWith('.a-stray')) throw Object.assign(new Error('denied'), { code: 'EACCES' });
+        return dependencies.fileSystem.list(path);
+      },
+    },
+  });
+  await withLog(
+    (log, parent) => {
+      mkdirSync(`${parent}/t-0.a-stray`);
+      log.updateHighWatermark(5);
+      log.truncateTo(1);
+      assert.deepEqual([log.endOffset, log.failure, copiesIn(parent).length], [1, undefined, 2]);
+    },
+    { ...dependencies, fileSystem },
+  );
+});
+
 test('a truncation makes no copy for a future log, or of records that a mirror has already saved', () => {
   for (const [directory, savedEpochs, copies] of [
     ['/a/t-0', [1], 0],

@@ -79,8 +79,13 @@ function isCopyOf(log: LogParts, directoryName: string): boolean {
   if (id === undefined || id.startsWith(RECOVERY_ID_PREFIX) || id.startsWith(REBUILD_ID_PREFIX)) return false;
   if (directoryName !== renamedDirectoryName(log, { kind: 'stray', id })) return false;
   // The former logs that 0.5.0 left are named like copies, but a copy has no indexes or other files.
-  const files = log.fileSystem.list(`${dirname(log.partitionDirectory.path)}/${directoryName}`);
-  return files.every(({ name }) => name.endsWith('.log'));
+  try {
+    const files = log.fileSystem.list(`${dirname(log.partitionDirectory.path)}/${directoryName}`);
+    return files.every(({ name }) => name.endsWith('.log'));
+  } catch {
+    // An operator may have moved or locked it, which is no reason to take the log offline.
+    return false;
+  }
 }
 
 function copySegments({ segments, offsets, fileSystem }: LogParts, offset: Offset, path: string): number {
