@@ -154,6 +154,19 @@ test("an error's getters run only when the logger reads them", () => {
   assert.deepEqual([copy.body, copy.token, copy.url], [1, 'SECRET', undefined]);
 });
 
+test('an asynchronous getter or formatter that needs a removed field causes no rejection', async () => {
+  class ApiError extends Error {
+    response = { status: 503 };
+    get body() {
+      return Promise.resolve().then(() => this.response.status);
+    }
+    async toJSON() {
+      return { body: this.body, status: this.response.status };
+    }
+  }
+  await assert.doesNotReject(sanitizeError(new ApiError()).toJSON());
+});
+
 test('descriptions keep collections and class names', () => {
   class Order {
     id = 7;

@@ -125,26 +125,20 @@ class Sanitizer {
     }
   }
 
-  /** A getter or formatter that reads private fields, or ones that were removed, fails on the copy. It then uses the original. */
+  /**
+   * Getters and formatters may read private fields, or ones that were removed, so they need the original. None of them runs before
+   * the logger calls it.
+   */
   #repairInherited(source: object, copy: object, depth: number): void {
     for (let type = Object.getPrototypeOf(copy); type !== null; type = Object.getPrototypeOf(type)) {
       for (const key of Reflect.ownKeys(type)) {
-        if (!isGetter(type, key) || Object.hasOwn(copy, key) || key === '__proto__') continue;
-        defineGetter(copy, key, () => {
-          try {
-            return Reflect.get(type, key, copy);
-          } catch {
-            return this.#readSafely(source, key, depth);
-          }
-        });
+        if (isGetter(type, key) && !Object.hasOwn(copy, key) && key !== '__proto__')
+          defineGetter(copy, key, () => this.#readSafely(source, key, depth));
       }
     }
-    if ('toString' in copy && throws(() => String(copy))) define(copy, 'toString', () => shortenUrl(String(source)));
-    if (inspect.custom in copy && throws(() => inspect(copy, { depth: 0 })))
-      define(copy, inspect.custom, () => shortenUrl(inspect(source, { depth: 0 })));
-    const toJSON = read(copy, 'toJSON');
-    if (typeof toJSON === 'function' && throws(() => toJSON.call(copy)))
-      define(copy, 'toJSON', () => this.copy(toJSON.call(source), depth + 1));
+    addFallback(copy, 'toString', () => shortenUrl(String(source)));
+    addFallback(copy, inspect.custom, () => shortenUrl(inspect(source, { depth: 0 })));
+    addFallback(copy, 'toJSON', (toJSON) => this.copy(toJSON.call(source), depth + 1));
   }
 
   #readSafely(source: object, key: PropertyKey, depth: number): unknown {
@@ -233,11 +227,17 @@ function defineGetter(target: object, key: PropertyKey, get: () => unknown, enum
   Object.defineProperty(target, key, { get, set, enumerable, configurable: true });
 }
 
-function throws(action: () => unknown): boolean {
-  try {
-    action();
-    return false;
-  } catch {
-    return true;
-  }
+type Formatter = (this: object, ...args: unknown[]) => unknown;
+
+function addFallback(copy: object, key: PropertyKey, fallback: (formatter: Formatter) => unknown): void {
+  const formatter = read(copy, key) as Formatter | undefined;
+  if (typeof formatter !== 'function') return;
+  define(copy, key, (...args: unknown[]) => {
+    try {
+      const result = formatter.apply(copy, args);
+      return types.isPromise(result) ? result.catch(() => undefined) : result;
+    } catch {
+      return fallback(formatter);
+    }
+  });
 }
