@@ -16,6 +16,7 @@ export type Culprit = 'input' | 'timeout' | 'cluster' | 'producer';
 export interface CallingHandler {
   /** Work that outlives a successful call, such as a timer, is no longer part of the handler. */
   readonly hasResolved: boolean;
+  readonly hasRejected: boolean;
   readonly isRunning: boolean;
   /** Settles like `work`, or rejects once the handler has failed. */
   unlessAbandoned<T>(work: Promise<T> | T): Promise<T>;

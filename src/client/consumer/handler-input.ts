@@ -1,6 +1,7 @@
 import { SluiceError } from '../../common/base/errors.ts';
 import type { Offset } from '../../common/base/units.ts';
 import type { ClientLog } from '../base/client-log.ts';
+import { type CallingHandler, handlerContext } from '../cluster/calling-handler.ts';
 import type { OffsetToCommit } from '../cluster/committed-offsets.ts';
 import type { ConsumedOffsets } from '../cluster/transactional-consumer.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
@@ -51,6 +52,8 @@ export class HandlerInput {
   #hasLostFinished = false;
   #usesTransactions = false;
   #commitsOutsideCalls = false;
+  /** An interval starts all its transactions from the same call. */
+  readonly #warnedAbout = new WeakSet<CallingHandler>();
   /** The failures of each partition's record that `rewindForRetry` delivers again. */
   readonly #retries = new WeakMap<AssignedPartition, { readonly offset: Offset; readonly failures: Failures }>();
   /** Only `rewind` carries an entry over to the next position, so a seek or a reassignment delivers every record. */
@@ -67,6 +70,12 @@ export class HandlerInput {
 
   onTransactionOutsideCall(): void {
     this.#commitsOutsideCalls = true;
+    const call = handlerContext().current;
+    if (!call?.hasRejected || this.#warnedAbout.has(call)) return;
+    this.#warnedAbout.add(call);
+    this.#parts.log.warn(
+      'a transaction was started by a failed call whose retry has returned. It can commit, because a timer may be flushing a buffer. If the call has timed out instead, its output is unwanted: cancel its work on a timeout.',
+    );
   }
 
   /** False if all transactions have belonged to calls. A late one is then the work of a call that has timed out, not a timer's flush. */

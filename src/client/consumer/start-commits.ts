@@ -1,3 +1,4 @@
+import { groupBy } from '../../common/base/collections/maps.ts';
 import { type AssignedPartition, offsetsToCommit } from './assigned-partition.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { OffsetManager } from './offset-manager.ts';
@@ -7,16 +8,13 @@ import type { OffsetManager } from './offset-manager.ts';
  * partition would never get an offset, and a restart at `latest` would skip the records written in between.
  *
  * The coordinator keeps the offset that it has received last. So a partition's start is committed before its first
- * transaction takes offsets and never after, and each transaction waits for the start commits in flight. After a failure, as
- * with a deleted topic, a transaction waits only for the start of its own partition.
+ * transaction takes offsets and never after. Each topic has its own commit, so that a deleted one delays no other.
  */
 export class StartCommits {
   readonly #assigned: AssignedPartitions;
   readonly #offsetManager: OffsetManager;
   readonly #inTransactions = new WeakSet<AssignedPartition>();
-  readonly #pending = new Set<AssignedPartition>();
-  #inFlight: Promise<void> | undefined;
-  #hasFailed = false;
+  readonly #inFlight = new Map<AssignedPartition, Promise<void>>();
 
   constructor(assigned: AssignedPartitions, offsetManager: OffsetManager) {
     this.#assigned = assigned;
@@ -30,24 +28,20 @@ export class StartCommits {
       (each) =>
         !each.isLost &&
         !this.#inTransactions.has(each) &&
-        !this.#pending.has(each) &&
+        !this.#inFlight.has(each) &&
         this.#offsetManager.needsStart(each),
     );
     this.#inTransactions.add(own);
-    if (due.length > 0) this.#enqueue(due);
-    return this.#hasFailed && !this.#pending.has(own) ? undefined : this.#inFlight;
+    for (const partitions of groupBy(due, ({ topic }) => topic).values()) this.#commit(partitions);
+    return this.#inFlight.get(own);
   }
 
-  #enqueue(partitions: readonly AssignedPartition[]): void {
-    const commit = async (previous: Promise<void> | undefined): Promise<void> => {
-      await previous;
-      const owned = partitions.filter((each) => this.#assigned.get(each) === each);
-      this.#hasFailed = !(await this.#offsetManager.tryCommit(offsetsToCommit(owned, 'start'), { isStart: true }));
-      for (const each of partitions) this.#pending.delete(each);
-      if (this.#inFlight === committing) this.#inFlight = undefined;
-    };
-    for (const each of partitions) this.#pending.add(each);
-    const committing = commit(this.#inFlight);
-    this.#inFlight = committing;
+  #commit(partitions: readonly AssignedPartition[]): void {
+    const committing = this.#offsetManager
+      .tryCommit(offsetsToCommit(partitions, 'start'), { isStart: true })
+      .then(() => {
+        for (const each of partitions) this.#inFlight.delete(each);
+      });
+    for (const each of partitions) this.#inFlight.set(each, committing);
   }
 }

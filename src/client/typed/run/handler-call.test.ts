@@ -465,14 +465,33 @@ test("the retry of a start offset does not overwrite a handler's commit", async 
   assert.deepEqual([world.committed(0), world.committed(1)], [2, 2]);
 });
 
-test('the transaction of a timed-out call cannot commit after a retry without one', async (context) => {
-  const { world, consumer, invoice, result } = setUp(context, ['axb'], { until: 'forever' });
-  const timeOut = onceAt('x', () =>
-    Promise.race([world.sleep(3000).then(() => invoice({ value: 'x' })), world.sleep(1000).then(fail)]),
-  );
-  void consumer.run((record) => (record.value === 'x' ? timeOut('x') : invoice(record)));
-  await world.brokers.pass(5000);
-  assert.deepEqual(result(), ['ab', '', 3]);
+for (const [input, output, warningCount] of [
+  ['axb', 'ab', 0],
+  ['xb', 'b', 0],
+  ['x', 'x', 1],
+]) {
+  test(`the transaction of a timed-out call ${warningCount ? 'is logged' : 'cannot commit'} after a retry without one: ${input}`, async (context) => {
+    const { world, consumer, invoice, result, warnings } = setUp(context, [input], { until: 'forever' });
+    const timeOut = onceAt('x', () =>
+      Promise.race([world.sleep(3000).then(() => invoice({ value: 'x' })), world.sleep(1000).then(fail)]),
+    );
+    void consumer.run((record) => (record.value === 'x' ? timeOut('x') : invoice(record)));
+    await world.brokers.pass(5000);
+    assert.deepEqual(result(), [output, '', input.length]);
+    assert.equal(warnings.filter((line) => /whose retry has returned/.test(line)).length, warningCount);
+  });
+}
+
+test('a deleted topic without an offset does not delay the transactions of other topics', async (context) => {
+  const options = { offsetReset: 'latest', until: 'forever', topics: [TOPIC, 'failed'] };
+  const { world, consumer, invoice, result } = setUp(context, ['-', '-'], options);
+  void consumer.run((record) => invoice(record), { concurrency: 2 });
+  await world.brokers.pass(2000);
+  world.brokers.topics.pop();
+  world.logs.append(TOPIC, 0, ['a']);
+  world.logs.append(TOPIC, 1, ['b']);
+  await world.brokers.pass(2000);
+  assert.deepEqual(result(), ['ab', '', 2, 2]);
 });
 
 for (const [when, target, copies, expected] of [

@@ -54,7 +54,11 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
    * A timer inherits the context of the call that has started it.
    */
   get hasResolved(): boolean {
-    return this.#status === 'resolved' || this.#attempts.isBuffered;
+    return this.#status === 'resolved' || (this.#attempts.isBuffered && this.#consumer.handlerInput.mayFlushLater);
+  }
+
+  get hasRejected(): boolean {
+    return this.#status === 'rejected';
   }
 
   get isRunning(): boolean {
@@ -121,7 +125,7 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
     if (this.#offsets === 'none' || this.#offsets === 'pending') {
       // An earlier attempt has already committed the output.
       if (this.#record.state.failures.output !== 'none') return;
-      this.#attempts.isBuffered = this.#offsets === 'none' && this.#consumer.handlerInput.mayFlushLater;
+      this.#attempts.isBuffered = this.#offsets === 'none';
       this.#consumer.handlerInput.onFinishedWithoutCommit(this.#record);
       return;
     }
