@@ -62,9 +62,13 @@ test("the image's empty directories under /tmp are used only if they are mounted
 test('a link to a volume inside a data directory under /tmp fails startup, instead of leaving the volume unused', () => {
   mount('tmp/kafka-logs/data/meta.properties');
   const volume = 'tmp/kafka-logs/data';
-  for (const variables of [{}, { KAFKA_LOG_DIRS: join(root, 'tmp/kafka-logs/') }])
+  for (const variables of [
+    {},
+    ...['tmp/kafka-logs/', 'tmp/kafka-logs/1'].map((path) => ({ KAFKA_LOG_DIRS: join(root, path) })),
+  ])
     assert.throws(() => load(variables, { volume }), /kafka-logs is not on a volume/);
-  assert.equal(load({ KAFKA_LOG_DIRS: join(root, volume) }, { volume }).text('log.dirs'), join(root, volume));
+  for (const path of [join(root, volume), join(root, volume, '1')])
+    assert.equal(load({ KAFKA_LOG_DIRS: path }, { volume }).text('log.dirs'), path);
 });
 
 test('data is stored in whichever volume is mounted', () => {

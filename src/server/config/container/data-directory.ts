@@ -42,14 +42,16 @@ function isInUse(directory: string, { fileSystem, isVolumeRoot }: ContainerFiles
 function rejectMisplacedLink(settings: ContainerSettings): void {
   const { fileSystem, isVolumeRoot } = settings.files;
   const used = splitList(settings.get('log.dirs') ?? settings.get('log.dir') ?? '');
+  const isUsed = (directory: string): boolean => used.some((each) => `${resolve(each)}/`.startsWith(`${directory}/`));
   for (const path of OTHER_DATA_DIRECTORIES.map((each) => settings.path(each))) {
-    if (!used.some((each) => resolve(each) === path)) continue;
+    if (!isUsed(path)) continue;
     try {
       const [only, ...others] = fileSystem.list(path);
-      if (only === undefined || others.length > 0 || isVolumeRoot(path) || !isVolumeRoot(join(path, only.name)))
-        continue;
+      if (only === undefined || others.length > 0 || isVolumeRoot(path)) continue;
+      const link = join(path, only.name);
+      if (!isVolumeRoot(link) || isUsed(link)) continue;
       settings.problems.push(
-        `${path} is not on a volume, but ${join(path, only.name)} is. Set KAFKA_LOG_DIRS to the volume, or delete the directory before you replace it with a link.`,
+        `${path} is not on a volume, but ${link} is. Set KAFKA_LOG_DIRS to the volume, or delete the directory before you replace it with a link.`,
       );
     } catch {
       // Startup creates a missing directory, and reports an unreadable one.
