@@ -33,6 +33,7 @@ const VIEWS = {
     '/topics/clicks/records?record=0:0': ['Options', 'Edit and send again'],
     '/groups': [],
     '/groups/audit': ['Reset offsets', 'Delete group'],
+    '/manual/recovery': [],
     '/nowhere': [],
   },
   cluster: {
