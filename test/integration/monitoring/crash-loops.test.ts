@@ -62,7 +62,7 @@ async function setUp(groupProtocol: 'classic' | 'consumer') {
   };
 }
 
-it('a batch job that commits one partition per run is only slow, however its runs end', async () => {
+it('a batch job that commits one partition per run is only slow, but not once it has stopped committing', async () => {
   await using broker = await startTestBroker({ config: CONFIG });
   const bootstrapServers = `127.0.0.1:${broker.port}`;
   await using client = new Client({ brokers: bootstrapServers });
@@ -72,15 +72,42 @@ it('a batch job that commits one partition per run is only slow, however its run
     .producer()
     .sendAll([0, 1, 0, 1].map((partition) => ({ topic: 'parcels', partition, value: 'x', timestamp: 1 })));
   for (const isClean of [true, false]) {
-    const stops = [1000, 2000, 3000].map((at) => ({ at, endOffset: 2, isClean }));
-    const offsets = [
-      { topic: 'parcels', partition: 0, offset: 0, unchangedSince: 500, stops },
-      { topic: 'parcels', partition: 1, offset: 1, unchangedSince: 2500, stops: stops.slice(2) },
-    ];
-    const group = { id: 'batch', type: 'classic', members: [], offsets };
-    const { stuck, stopped, waiting } = await findStandstills(cluster, [group], { endOf: () => 2 });
-    assert.deepEqual([stuck, stopped, waiting.map(({ partition }) => partition)], [[], [], [0]]);
+    const verdicts = async (lastRunAt: number) => {
+      const stops = [1000, 2000, lastRunAt].map((at) => ({ at, endOffset: 2, isClean }));
+      const offsets = [
+        { topic: 'parcels', partition: 0, offset: 0, unchangedSince: 500, stops },
+        { topic: 'parcels', partition: 1, offset: 1, unchangedSince: lastRunAt - 500, stops: stops.slice(2) },
+      ];
+      const group = { id: 'batch', type: 'classic', members: [], offsets };
+      const { stuck, stopped, waiting } = await findStandstills(cluster, [group], { endOf: () => 2 });
+      return [stuck, stopped!, waiting].map((list) => list.map(({ partition }) => partition));
+    };
+    assert.deepEqual(await verdicts(Date.now()), [[], [], [0]]);
+    assert.deepEqual(await verdicts(3000), isClean ? [[], [0], []] : [[0], [], []]);
   }
+});
+
+it('a record that has evicted two members is stuck, although the second has committed another partition', async () => {
+  await using broker = await startTestBroker({ config: CONFIG });
+  const bootstrapServers = `127.0.0.1:${broker.port}`;
+  await using client = new Client({ brokers: bootstrapServers });
+  await using cluster = new Cluster({ bootstrapServers });
+  await client.admin().createTopic({ name: 'parcels', partitions: 2 });
+  await client
+    .producer()
+    .sendAll([0, 1].map((partition) => ({ topic: 'parcels', partition, value: 'x', timestamp: 1 })));
+  const ago = (minutes: number) => Date.now() - minutes * MINUTE_MS;
+  const stops = [ago(8), ago(2)].map((at) => ({ at, endOffset: 1, isClean: false }));
+  const offsets = [
+    { topic: 'parcels', partition: 0, offset: 0, unchangedSince: ago(13), stalledSince: ago(7), stops },
+    { topic: 'parcels', partition: 1, offset: 1, unchangedSince: ago(7) },
+  ];
+  const group = { id: 'pods', type: 'classic', members: [], offsets };
+  const { stuck } = await findStandstills(cluster, [group], { endOf: () => 1 });
+  assert.deepEqual(
+    stuck.map(({ partition, failure }) => [partition, failure]),
+    [[0, 'evicted']],
+  );
 });
 
 it('a member that stays at one record is stuck, even if other members have just stopped cleanly', async () => {

@@ -134,7 +134,7 @@ export async function findStandstills(
     if (at.cause !== 'transaction') suspect(candidate);
     // A batch job may be working through its other partitions, a few records per run.
     const hasLastRunStalled = evidence && candidate.memberSince <= Math.max(since, evidence.stoppedAt.at(-2) ?? nowMs);
-    const isStalled = isBarrier(at) || hasLastRunStalled || (member !== NO_MEMBER && isLongAgo(candidate.memberSince));
+    const isStalled = isBarrier(at) || hasLastRunStalled || isLongAgo(candidate.memberSince);
     // A slow member that visits its partitions in turn is at least half as far behind in one of the others.
     const recent = nowMs - Math.min(stuckAfterMs, stuckMs / 2);
     const keepsUpElsewhere = !isStalled && (await reads.keepsUpElsewhere(candidate, recent, isLongAgo));
