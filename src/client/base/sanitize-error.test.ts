@@ -167,6 +167,24 @@ test('an asynchronous getter or formatter that needs a removed field causes no r
   await assert.doesNotReject(sanitizeError(new ApiError()).toJSON());
 });
 
+test("a logger that reads own properties sees none of the class's getters and formatters", () => {
+  class ApiError extends Error {
+    response = { headers: {} };
+    get token() {
+      return 'SECRET';
+    }
+    toJSON() {
+      return {};
+    }
+  }
+  const copy = sanitizeError(new ApiError('failed'));
+  assert.deepEqual(
+    Object.getOwnPropertyNames(copy).filter((key) => /^to/.test(key)),
+    [],
+  );
+  assert.deepEqual([copy instanceof ApiError, inspect(copy).startsWith('ApiError: failed')], [true, true]);
+});
+
 test('descriptions keep collections and class names', () => {
   class Order {
     id = 7;

@@ -9,6 +9,7 @@ const MAX_OBJECTS = 1000;
 const MAX_DEPTH = 50;
 /** These are often inherited getters, which may not work on a copy. */
 const STANDARD_KEYS: readonly PropertyKey[] = ['name', 'message', 'stack', 'code', 'cause', 'errors'];
+const DEFAULT_FORMATTERS: readonly unknown[] = [Object.prototype.toString, Error.prototype.toString];
 
 /** These print their URL, headers or parameters from private state, so only their fields are used. */
 const HTTP_TYPE = /^\[object (Request|Response|(Axios)?Headers|URLSearchParams|FormData)\]$/;
@@ -127,18 +128,25 @@ class Sanitizer {
 
   /**
    * Getters and formatters may read private fields, or ones that were removed, so they need the original. None of them runs before
-   * the logger calls it.
+   * the logger calls it. Their replacements are inherited too, because some loggers read every own property.
    */
   #repairInherited(source: object, copy: object, depth: number): void {
+    const overlay: object = Object.create(Object.getPrototypeOf(copy));
     for (let type = Object.getPrototypeOf(copy); type !== null; type = Object.getPrototypeOf(type)) {
       for (const key of Reflect.ownKeys(type)) {
         if (isGetter(type, key) && !Object.hasOwn(copy, key) && key !== '__proto__')
-          defineGetter(copy, key, () => this.#readSafely(source, key, depth));
+          defineGetter(overlay, key, () => this.#readSafely(source, key, depth));
       }
     }
-    addFallback(copy, 'toString', () => shortenUrl(String(source)));
-    addFallback(copy, inspect.custom, () => shortenUrl(inspect(source, { depth: 0 })));
-    addFallback(copy, 'toJSON', (toJSON) => this.copy(toJSON.call(source), depth + 1));
+    const repair = (key: PropertyKey, fallback: (formatter: Formatter) => unknown): void => {
+      const formatter = read(copy, key);
+      if (typeof formatter !== 'function' || DEFAULT_FORMATTERS.includes(formatter)) return;
+      define(Object.hasOwn(copy, key) ? copy : overlay, key, withFallback(formatter as Formatter, copy, fallback));
+    };
+    repair('toString', () => shortenUrl(String(source)));
+    repair(inspect.custom, () => shortenUrl(inspect(source, { depth: 0 })));
+    repair('toJSON', (toJSON) => this.copy(toJSON.call(source), depth + 1));
+    if (Reflect.ownKeys(overlay).length > 0) Object.setPrototypeOf(copy, overlay);
   }
 
   #readSafely(source: object, key: PropertyKey, depth: number): unknown {
@@ -229,15 +237,13 @@ function defineGetter(target: object, key: PropertyKey, get: () => unknown, enum
 
 type Formatter = (this: object, ...args: unknown[]) => unknown;
 
-function addFallback(copy: object, key: PropertyKey, fallback: (formatter: Formatter) => unknown): void {
-  const formatter = read(copy, key) as Formatter | undefined;
-  if (typeof formatter !== 'function') return;
-  define(copy, key, (...args: unknown[]) => {
+function withFallback(formatter: Formatter, copy: object, fallback: (formatter: Formatter) => unknown): Formatter {
+  return (...args) => {
     try {
       const result = formatter.apply(copy, args);
       return types.isPromise(result) ? result.catch(() => undefined) : result;
     } catch {
       return fallback(formatter);
     }
-  });
+  };
 }
