@@ -368,6 +368,29 @@ test('an interval that a dead-lettered call has started commits nothing, and cau
   assert.match(warnings.join(), /started a transaction after it had failed/);
 });
 
+test('an interval that a retried call has started commits, even if a call has flushed first', async (context) => {
+  const { world, consumer, invoice, result } = setUp(context, ['abc'], { until: 'forever' });
+  const buffer = [];
+  const flush = () => invoice(buffer.splice(0));
+  const flushRepeatedly = async () => {
+    for (let count = 0; count < 5; count++)
+      await world
+        .sleep(2000)
+        .then(flush)
+        .catch(() => undefined);
+  };
+  const start = onceAt('a', () => {
+    void flushRepeatedly();
+    fail();
+  });
+  void consumer.run((record) => {
+    start(record.value);
+    return buffer.push(record) === 2 && flush();
+  });
+  await world.brokers.pass(12_000);
+  assert.deepEqual(result(), ['abc', '', 3]);
+});
+
 test("the late transactions of a filter's timed-out calls neither duplicate nor block a record", async (context) => {
   const { world, invoice, run, result } = setUp(context, ['-x-ab']);
   const slowOnce = onceAt('a', () => world.sleep(1500));

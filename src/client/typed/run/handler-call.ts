@@ -51,10 +51,11 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
 
   /**
    * A failed call counts as resolved once its retry has returned without a transaction, if the handler may commit from a timer.
-   * A timer inherits the context of the call that has started it.
+   * A timer inherits the context of the call that has started it, and an interval shows itself with a second late transaction.
    */
   get hasResolved(): boolean {
-    return this.#status === 'resolved' || (this.#attempts.isBuffered && this.#consumer.handlerInput.mayFlushLater);
+    if (this.#status === 'resolved') return true;
+    return this.#attempts.isBuffered && (this.#staleTransactions > 0 || this.#consumer.handlerInput.mayFlushLater);
   }
 
   get hasRejected(): boolean {
