@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import pg from 'pg';
 
+const IS_PROGRAM = process.argv[1] === fileURLToPath(import.meta.url);
 const MARK = 'INSERT INTO processed VALUES ($1) ON CONFLICT DO NOTHING';
 const CREDIT = 'INSERT INTO ledger VALUES ($1, now())';
 const isMarked = async (db, id) => (await db.query('SELECT 1 FROM processed WHERE id = $1', [id])).rowCount > 0;
@@ -118,6 +119,8 @@ const CLIENTS = {
     const kafka = new kafkajs.Kafka({ brokers, logLevel: 0 });
     const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
     const consumer = kafka.consumer({ groupId: 'billing', heartbeatInterval: 100 });
+    // KafkaJS stops a consumer permanently after an error that is not retriable, and the process would live on without it.
+    consumer.on(consumer.events.CRASH, ({ payload }) => IS_PROGRAM && !payload.restart && process.exit(1));
     await Promise.all([producer.connect(), consumer.connect()]);
     await consumer.subscribe({ topic: 'orders', fromBeginning: true });
     return {
@@ -162,7 +165,7 @@ export async function startService(settings) {
   };
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (IS_PROGRAM) {
   await startService(JSON.parse(process.argv[2]));
   process.send('ready');
 }
