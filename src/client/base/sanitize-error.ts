@@ -141,7 +141,7 @@ class Sanitizer {
     const repair = (key: PropertyKey, fallback: (formatter: Formatter) => unknown): void => {
       const formatter = read(copy, key);
       if (typeof formatter !== 'function' || DEFAULT_FORMATTERS.includes(formatter)) return;
-      define(Object.hasOwn(copy, key) ? copy : overlay, key, withFallback(formatter as Formatter, copy, fallback));
+      define(Object.hasOwn(copy, key) ? copy : overlay, key, withFallback(formatter as Formatter, fallback));
     };
     repair('toString', () => shortenUrl(String(source)));
     repair(inspect.custom, () => shortenUrl(inspect(source, { depth: 0 })));
@@ -237,10 +237,10 @@ function defineGetter(target: object, key: PropertyKey, get: () => unknown, enum
 
 type Formatter = (this: object, ...args: unknown[]) => unknown;
 
-function withFallback(formatter: Formatter, copy: object, fallback: (formatter: Formatter) => unknown): Formatter {
-  return (...args) => {
+function withFallback(formatter: Formatter, fallback: (formatter: Formatter) => unknown): Formatter {
+  return function (...args) {
     try {
-      const result = formatter.apply(copy, args);
+      const result = formatter.apply(this, args);
       return types.isPromise(result) ? result.catch(() => undefined) : result;
     } catch {
       return fallback(formatter);
