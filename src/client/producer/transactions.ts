@@ -156,7 +156,7 @@ export class Transactions {
   /** A transaction that a failed call has left behind may never end, so it keeps its turn only until it times out. */
   #isTurnOfAnother(handler: CallingHandler): boolean {
     const other = this.#handler;
-    if (other === undefined || other === handler || other.hasResolved) return false;
+    if (other === undefined || other === handler || (other.hasResolved && !other.hasRejected)) return false;
     return other.isRunning || !this.isOpen || this.#clock.monotonicMs() - this.#beganMs < this.timeoutMs;
   }
 
