@@ -171,7 +171,7 @@ export class HandlerInput {
 
   /** After a rewind, batches are split at these offsets again. */
   keepBoundaries(record: HandledRecord, offsets: readonly Offset[]): void {
-    for (const offset of offsets) this.#ensureRedelivery(record).boundaries.add(offset);
+    for (const offset of offsets) this.#ensureRedelivery(record).addBoundary(offset);
   }
 
   /** Whether the record's transaction also covers records of earlier calls. */

@@ -4,6 +4,8 @@ import type { InProgress } from './assigned-partition.ts';
 
 /** Beyond this limit, a rewind can duplicate a dead letter. */
 const MAX_DEAD_LETTERS = 10_000;
+/** Only a transaction removes boundaries, and some handlers have none. */
+const MAX_BOUNDARIES = 50_000;
 
 /** The progress that a handler loop keeps when it rewinds a partition: where batches were split, and which records to skip. */
 export class Redelivery {
@@ -16,6 +18,10 @@ export class Redelivery {
 
   get isEmpty(): boolean {
     return this.boundaries.size === 0;
+  }
+
+  addBoundary(offset: Offset): void {
+    if (this.boundaries.size < MAX_BOUNDARIES) this.boundaries.add(offset);
   }
 
   addDeadLetter({ assigned, first, leaderEpoch }: InProgress): void {

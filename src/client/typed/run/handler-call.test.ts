@@ -405,6 +405,19 @@ test("the late transactions of a filter's timed-out calls neither duplicate nor 
   assert.deepEqual(result(), ['ab', 'x', 5]);
 });
 
+test("the late transactions of a filter's timed-out batches do not undo their splits", async (context) => {
+  const { world, consumer, invoice, result } = setUp(context, ['-------a-------b'], { until: 'forever' });
+  const work = async (records) => {
+    await world.sleep(100 * records.length);
+    const kept = records.filter(({ value }) => value !== '-');
+    if (kept.length > 0) await invoice(kept);
+  };
+  const handler = (records) => Promise.race([work(records), world.sleep(330).then(fail)]);
+  void consumer.runBatches(handler, { maxRecords: 8, retries: 1 });
+  await world.brokers.pass(60_000);
+  assert.deepEqual(result(), ['ab', '', 16]);
+});
+
 for (const [when, settings] of [
   ['after', { concurrency: 2 }],
   ['before', { retryBackoffMs: 3000 }],

@@ -142,6 +142,8 @@ export class TaskProcessor<Input> {
         return 'givenUp';
       case 'split':
         task.split();
+        // A call that has timed out can still cause a rewind, after which the whole batch would time out again.
+        if (this.#tracksCalls) this.#parts.consumer.handlerInput.keepBoundaries(handled, task.boundaries());
         return this.#beforeNextRange(task);
       case 'deadLetter':
         await this.#writeDeadLetter(task, error);
