@@ -185,6 +185,18 @@ test("a logger that reads own properties sees none of the class's getters and fo
   assert.deepEqual([copy instanceof ApiError, inspect(copy).startsWith('ApiError: failed')], [true, true]);
 });
 
+test("a formatter reads the fields of a logger's masked clone", () => {
+  class ApiError extends Error {
+    response = { headers: {} };
+    token = 'SECRET';
+    toJSON() {
+      return this.token;
+    }
+  }
+  const clone = Object.create(Object.getPrototypeOf(sanitizeError(new ApiError())), { token: { value: 'masked' } });
+  assert.equal(clone.toJSON(), 'masked');
+});
+
 test('descriptions keep collections and class names', () => {
   class Order {
     id = 7;

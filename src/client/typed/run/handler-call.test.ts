@@ -405,6 +405,24 @@ test("the late transactions of a filter's timed-out calls neither duplicate nor 
   assert.deepEqual(result(), ['ab', 'x', 5]);
 });
 
+test('a call waits for the late transaction of a failed call until it has aborted', async (context) => {
+  const { world, consumer, producer, invoice } = setUp(context, ['bx'], { until: 'forever' });
+  const slowFlush = () =>
+    producer.transaction((transaction) =>
+      Promise.allSettled([transaction.commitOffsets(consumer)])
+        .then(() => world.sleep(2000))
+        .then(fail),
+    );
+  const timeOut = onceAt('x', () => Promise.race([world.sleep(3000).then(slowFlush), world.sleep(1000).then(fail)]));
+  const codes = [];
+  const onError = (error) => void codes.push(error.code);
+  void consumer.run((record) => (record.value === 'x' ? timeOut('x') : invoice(record)), { onError });
+  await world.brokers.pass(4000);
+  world.logs.append(TOPIC, 0, ['a']);
+  await world.brokers.pass(10_000);
+  assert.deepEqual([world.output.join(''), codes.includes('TRANSACTION_IN_PROGRESS')], ['ba', false]);
+});
+
 test("the late transactions of a filter's timed-out batches do not undo their splits", async (context) => {
   const { world, consumer, invoice, result } = setUp(context, ['-------a-------b'], { until: 'forever' });
   const work = async (records) => {

@@ -51,7 +51,7 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
 
   /**
    * A failed call counts as resolved once its retry has returned without a transaction, if the handler may commit from a timer.
-   * A timer inherits the context of the call that has started it, and an interval shows itself with a second late transaction.
+   * A timer inherits the context of the call that has started it, and a second late transaction indicates an interval.
    */
   get hasResolved(): boolean {
     if (this.#status === 'resolved') return true;
