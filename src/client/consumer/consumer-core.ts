@@ -806,7 +806,6 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   /** Delivers no more records, and ends a running loop. The consumer stays in its group. */
   stop(): void {
     this.#assignmentManager.onClosing();
-    this.#offsetManager.onClosing();
     this.#isStopping = true;
     this.#partitionsAtClose ??= this.#assigned.all;
     this.#closingSignal.abort();

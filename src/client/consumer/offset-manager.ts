@@ -38,8 +38,13 @@ const RETRIABLE_FOR_MEMBERS = new Set<number>([
 ]);
 /** Time limit for the last commit before partitions are revoked, because the rebalance waits for it. */
 const REVOCATION_COMMIT_TIMEOUT_MS = 5000;
-/** `close` waits for the handler that awaits a commit, so a stuck rebalance must not keep that commit retrying. */
-const RETRIES_WHILE_CLOSING_MS = 1000;
+/**
+ * How long the application's commits wait for one rebalance. If the group's leader dies, the rebalance lasts for a session timeout,
+ * and a handler that awaits its commit must not hold up its partition, or `close`, for that long.
+ */
+const REBALANCE_WAIT_MS = 2000;
+/** A program that commits every record without awaiting would otherwise pile up retries. */
+const MAX_WAITING_COMMITS = 128;
 
 export interface StartOffset extends TopicPartition {
   readonly offset: Offset;
@@ -62,7 +67,9 @@ export class OffsetManager {
   #membership: GroupMembership | undefined;
   #timer: Timer | undefined;
   #autoCommitInFlight: Promise<void> | undefined;
-  #retriesEndMs = Infinity;
+  #waitingCommits = 0;
+  /** The last generation in which a rebalance rejected a commit, and when commits stop waiting for that rebalance. */
+  #rebalanceWait: { readonly epoch: number; readonly endMs: number } | undefined;
 
   constructor(
     cluster: Cluster,
@@ -107,11 +114,6 @@ export class OffsetManager {
 
   get startDependsOnTime(): boolean {
     return this.#options.offsetReset !== 'earliest' && this.#options.offsetReset !== 'none';
-  }
-
-  onClosing(): void {
-    const endMs = this.#cluster.dependencies.clock.monotonicMs() + RETRIES_WHILE_CLOSING_MS;
-    this.#retriesEndMs = Math.min(this.#retriesEndMs, endMs);
   }
 
   async stop(): Promise<void> {
@@ -195,11 +197,13 @@ export class OffsetManager {
   }
 
   /**
-   * The application's `commit()`. In a cooperative group it retries during a rebalance, for the partitions that the member still owns.
+   * The application's `commit()`. In a cooperative group it retries during a short rebalance, for the partitions that the member still owns.
    * If the rebalance takes a partition whose offset is not committed, the others are committed before the call rejects.
    */
   async commitForApplication(given: readonly OffsetToCommit[], signal: AbortSignal): Promise<void> {
-    if (given.length === 0 || !this.#membership?.isCooperative) return this.commit(given, signal);
+    const mayWait = this.#membership?.isCooperative && this.#waitingCommits < MAX_WAITING_COMMITS;
+    if (given.length === 0 || !mayWait) return this.commit(given, signal);
+    this.#waitingCommits++;
     const all = this.#assigned.withOrigins(given).map((each) => this.#pending.add(each, this.#assigned.get(each)));
     let rebalance: SluiceError | undefined;
     const onFailure = (error: SluiceError): void => {
@@ -215,13 +219,24 @@ export class OffsetManager {
         if (all.some(({ assigned }) => assigned?.isLost)) throw rebalance ?? this.partitionsLost();
         const open = all.filter((each) => !isCommitted(each));
         const due = open.filter((each) => !isGone(each)).map((each) => this.#pending.latestOf(each));
-        const hasTime = this.#cluster.dependencies.clock.monotonicMs() < this.#retriesEndMs;
-        await this.#commitOnce(due, { retriesInRebalance: hasTime && !this.#rebalanceWaitsForApplication() });
+        const retriesInRebalance = !this.#hasWaitedForRebalance() && !this.#rebalanceWaitsForApplication();
+        await this.#commitOnce(due, { retriesInRebalance });
         if (due.length < open.length) throw rebalance ?? this.partitionsLost();
       });
+    } catch (error) {
+      // Programs expect a rebalance to reject a commit, but not that `close` aborts it.
+      throw signal.aborted ? (rebalance ?? error) : error;
     } finally {
+      this.#waitingCommits--;
       for (const each of all) this.#pending.remove(each);
     }
+  }
+
+  #hasWaitedForRebalance(): boolean {
+    const wait = this.#rebalanceWait;
+    return (
+      wait?.epoch === this.#membership!.identity.epoch && this.#cluster.dependencies.clock.monotonicMs() >= wait.endMs
+    );
   }
 
   /** Whether the member cannot rejoin until a handler or a rebalance callback has returned. */
@@ -299,6 +314,8 @@ export class OffsetManager {
       }
       // If the rebalance waits for the program to ask for the next record, a retry within this call cannot succeed.
       if (code === ErrorCode.REBALANCE_IN_PROGRESS) {
+        if (this.#rebalanceWait?.epoch !== identity.epoch)
+          this.#rebalanceWait = { epoch: identity.epoch, endMs: clock.monotonicMs() + REBALANCE_WAIT_MS };
         throw retriesInRebalance ? temporary(brokerError(code, about)) : permanentBrokerError(code, about);
       }
       const rejection = brokerError(code, about);

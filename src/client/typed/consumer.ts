@@ -273,7 +273,7 @@ export class Consumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>, Asyn
   /**
    * Commits the given offsets. With no arguments, commits all processed records plus a loop's current record or batch.
    * When called from a `run` handler, it never commits past a record that another handler is processing. Rejects with
-   * the broker's error on failure, but retries during a cooperative rebalance. Call it before `close`, which gives up the
+   * the broker's error on failure, but retries briefly during a cooperative rebalance. Call it before `close`, which gives up the
    * partitions.
    */
   async commit(points?: readonly CommitPoint[]): Promise<void> {

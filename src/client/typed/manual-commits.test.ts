@@ -55,7 +55,7 @@ test('commit() retries during a cooperative rebalance, even for a partition that
   await readAll();
   const end = await beginRebalance();
   const commit = consumer.commit();
-  await world.brokers.pass(5000);
+  await world.brokers.pass(1500);
   end([0]);
   assert.deepEqual([await outcomeOf(commit), committed(), consumer.assignment.length], ['resolved', [2, 2], 1]);
 });
@@ -65,7 +65,7 @@ test('a retry does not move the group behind a later commit', async (context) =>
   await readAll();
   const end = await beginRebalance();
   const first = consumer.commit([at(0, 1), at(1, 1)]);
-  await world.brokers.pass(5000);
+  await world.brokers.pass(1500);
   end([0, 1]);
   const later = consumer.commit([at(1, 2)]);
   assert.deepEqual([await outcomeOf(later), await outcomeOf(first), committed()], ['resolved', 'resolved', [1, 2]]);
@@ -76,7 +76,7 @@ test('commit() commits the other partitions and rejects if a released one is not
   await readAll();
   const end = await beginRebalance();
   const commit = consumer.commit();
-  await world.brokers.pass(5000);
+  await world.brokers.pass(1500);
   end([0], { commitCodes: [ErrorCode.OFFSET_METADATA_TOO_LARGE] });
   assert.deepEqual([await outcomeOf(commit), committed()], ['REBALANCE_IN_PROGRESS', [2, 0]]);
 });
@@ -86,18 +86,54 @@ test('commit() sends nothing for partitions that are lost during the rebalance',
   await readAll();
   const end = await beginRebalance();
   const commit = consumer.commit();
-  await world.brokers.pass(5000);
+  await world.brokers.pass(1500);
   end([0, 1], { errorCode: UNKNOWN_MEMBER_ID });
   assert.deepEqual([await outcomeOf(commit), committed()], ['REBALANCE_IN_PROGRESS', [0, 0]]);
 });
 
-test('commit() gives up after the operation timeout', async (context) => {
+test('commits wait for a stuck rebalance only once, and wait again in the next one', async (context) => {
+  const { world, consumer, outcomeOf, readAll, beginRebalance } = setUp(context);
+  await readAll();
+  const end = await beginRebalance();
+  const timeToReject = () => world.timeOf(assert.rejects(consumer.commit(), { code: 'REBALANCE_IN_PROGRESS' }));
+  const [firstMs, secondMs] = [await timeToReject(), await timeToReject()];
+  assert.ok(firstMs >= 2000 && firstMs <= 3500 && secondMs < 100, `${firstMs}, ${secondMs}`);
+  end([0, 1]);
+  await world.brokers.pass(1000);
+  const endNext = await beginRebalance();
+  const commit = consumer.commit();
+  await world.brokers.pass(1500);
+  endNext([0, 1]);
+  assert.equal(await outcomeOf(commit), 'resolved');
+});
+
+test('commits that nobody awaits do not pile up during a rebalance', async (context) => {
+  const { world, consumer, committed, readAll, beginRebalance } = setUp(context);
+  await readAll();
+  const end = await beginRebalance();
+  const rejections = new Set();
+  let unfinished = 300;
+  for (let call = 0; call < 300; call++)
+    consumer
+      .commit()
+      .catch(({ code }) => rejections.add(code))
+      .finally(() => unfinished--);
+  await world.brokers.pass(500);
+  assert.deepEqual([unfinished, [...rejections]], [128, ['REBALANCE_IN_PROGRESS']]);
+  end([0, 1]);
+  await world.until(() => unfinished === 0);
+  assert.deepEqual(committed(), [2, 2]);
+});
+
+test('a commit that is waiting to retry when the consumer closes is not reported as aborted', async (context) => {
   const { world, consumer, readAll, beginRebalance } = setUp(context);
   await readAll();
   const end = await beginRebalance();
-  const durationMs = await world.timeOf(assert.rejects(consumer.commit(), { code: 'REBALANCE_IN_PROGRESS' }));
-  assert.ok(durationMs > 58_000 && durationMs <= 60_000, `${durationMs}`);
+  const rejection = assert.rejects(consumer.commit(), { code: 'REBALANCE_IN_PROGRESS' });
+  await world.brokers.pass(1000);
   end([0, 1]);
+  await world.timeOf(consumer.close());
+  await rejection;
 });
 
 test('commit() does not wait for a rebalance that is waiting for its callback', async (context) => {
