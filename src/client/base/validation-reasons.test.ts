@@ -28,10 +28,18 @@ const tooShort = {
   value: 'SECRET',
   property: 'password',
   children: [],
-  constraints: { minLength: 'password is too short', matches: 'needs a digit' },
+  constraints: { minLength: 'password must be longer than 8 characters', matches: 'needs a digit' },
 };
 const nested = { target: { user: input }, value: input, property: 'user', children: [tooShort] };
-const NESTED_REASONS = 'user.password: password is too short; user.password: needs a digit';
+const NESTED_REASONS = 'user.password: password must be longer than 8 characters; user.password is invalid (matches)';
+const DEFAULT_MESSAGES = [
+  'email must be an email',
+  'items.0.id must be a UUID',
+  'user.each value in tags should not be empty',
+  'property coupon should not exist',
+  'nested property address must be either object or array',
+  'day must be a valid ISO 8601 date string',
+];
 const nest = (response: object) => failure('Bad Request Exception', { status: 400, response });
 
 const joi = (message: string) =>
@@ -48,7 +56,7 @@ const valibot = new v.ValiError(v.safeParse(v.object({ password: v.pipe(v.string
 for (const [title, error, expected] of [
   ['an Ajv error', ajv, `validation failed: ${AJV_REASONS}`],
   ["Ajv's list as the cause", new Error('bad order', { cause: ajv.errors }), `bad order: ${AJV_REASONS}`],
-  ["class-validator's list", [tooShort], 'password is too short; password: needs a digit'],
+  ["class-validator's list", [tooShort], 'password must be longer than 8 characters; password is invalid (matches)'],
   [
     'a class-validator message that quotes the value',
     [{ ...tooShort, constraints: { minLength: 'SECRET is too short' } }],
@@ -62,8 +70,18 @@ for (const [title, error, expected] of [
   ['a class-validator error with children', nested, NESTED_REASONS],
   [
     'a NestJS exception',
-    nest({ message: ['a is bad', 'b is bad'], input }),
-    'Bad Request Exception: a is bad; b is bad',
+    nest({ message: DEFAULT_MESSAGES, input }),
+    `Bad Request Exception: ${DEFAULT_MESSAGES.join('; ')}`,
+  ],
+  [
+    'a NestJS exception with custom messages that quote the value',
+    nest({ message: ['SECRET is not a card number', 'card must be valid: SECRET', 'pin must not be SECRET'] }),
+    'Bad Request Exception: card must be (omitted); pin must not be (omitted)',
+  ],
+  [
+    'a class-validator message that quotes an element of the value',
+    [{ ...tooShort, value: ['SECRET'], constraints: { isIn: 'unknown code SECRET' } }],
+    'password is invalid (isIn)',
   ],
   [
     "a NestJS exception with class-validator's list",
@@ -105,10 +123,10 @@ for (const [title, error, expected] of [
 }
 
 test('the reasons are limited in number and length, even if they form a cycle', () => {
-  const cyclic = { property: 'a', children: [], constraints: { long: '😀'.repeat(5000) } };
+  const cyclic = { property: 'a', children: [], constraints: { ['😀'.repeat(5000)]: 'long' } };
   cyclic.children.push(cyclic, cyclic);
-  const many = nest({ message: Array.from({ length: 100_000 }, (_, index) => `field${index} is bad`) });
-  assert.match(describeError(many), /^Bad Request Exception: field0 is bad; .*field19 is bad; and more$/);
+  const many = nest({ message: Array.from({ length: 100_000 }, (_, index) => `field${index} must exist`) });
+  assert.match(describeError(many), /^Bad Request Exception: field0 must exist; .*field19 must exist; and more$/);
   const text = describeError(new Error('invalid', { cause: [cyclic] }));
-  assert.ok(text.startsWith('invalid: a: 😀') && text.length <= 1000 && text.isWellFormed(), text);
+  assert.ok(text.startsWith('invalid: a is invalid (😀') && text.length <= 1000 && text.isWellFormed(), text);
 });

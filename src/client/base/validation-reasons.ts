@@ -12,7 +12,13 @@ const MAX_DEPTH = 10;
 const ISSUE_LISTS = ['errors', 'validation', 'details', 'inner', 'issues'];
 /** Ajv's other `params` can hold values. */
 const AJV_PROPERTY_PARAMS = ['additionalProperty', 'unevaluatedProperty', 'missingProperty', 'propertyName'];
-/** The end of class-validator's messages that quote the expected values, which can be API keys. */
+/**
+ * How class-validator's default messages begin: a field, "must" or "should", and a rule in plain words. Any other text is the
+ * application's own, which can quote the value.
+ */
+const DEFAULT_MESSAGE =
+  /^(?:[\w.]*(?:each value in|nested property|property) ){0,2}[A-Za-z_][\w.]* (?:must|should)(?: (?:[a-z]+|[A-Z]{2,4}|-?\d{1,4})(?= |$))*/;
+/** The end of its messages that quote the expected values, which can be API keys. */
 const EXPECTED_VALUES = /((?:must|should not) be (?:equal to|one of the following values)):? .*/s;
 const VALUE_KEYS: readonly PropertyKey[] = ['value', 'data', 'schema', '_original'];
 
@@ -24,8 +30,8 @@ export function validationReasons(error: unknown, message: string): string {
   // NestJS's HttpException. The `response` of an HTTP client's error has no such lists.
   if (typeof field(error, 'status') === 'number') {
     const response = field(error, 'response');
-    for (const each of listOf(field(response, 'message')))
-      if (typeof each === 'string') reasons.add(withoutExpectedValues(each));
+    for (const each of listOf(field(response, 'message')).flatMap((text) => defaultReason(text) ?? []))
+      reasons.add(each);
     for (const key of ['message', 'errors']) reasons.addAll(field(response, key));
   }
   return reasons.toString();
@@ -79,10 +85,9 @@ class ReasonList {
     const value = field(issue, 'value');
     const shownValue = typeof value === 'string' || typeof value === 'number' ? String(value) : '';
     for (const [rule, message] of Object.entries(field(issue, 'constraints') ?? {}).slice(0, MAX_ISSUES)) {
-      if (typeof message !== 'string') continue;
-      const reason = withoutExpectedValues(message);
-      // A custom message can quote the value with `$value`.
-      if (shownValue !== '' && mentions(reason, shownValue)) this.add(`${name} is invalid (${rule})`.trimStart());
+      const reason = defaultReason(message);
+      if (reason === undefined || (shownValue !== '' && mentions(reason, shownValue)))
+        this.add(`${name} is invalid (${rule})`.trimStart());
       else this.add(name === '' || mentions(reason, name) ? reason : `${name}: ${reason}`);
     }
     if (path.length < MAX_DEPTH) this.addAll(field(issue, 'children'), path);
@@ -103,8 +108,11 @@ class ReasonList {
   }
 }
 
-function withoutExpectedValues(message: string): string {
-  return message.replace(EXPECTED_VALUES, '$1 (omitted)');
+/** The part of a message from class-validator that is safe to show. */
+function defaultReason(message: unknown): string | undefined {
+  if (typeof message !== 'string') return undefined;
+  const [start] = DEFAULT_MESSAGE.exec(message.slice(0, MAX_REASON_LENGTH).replace(EXPECTED_VALUES, '$1')) ?? [];
+  return start === undefined || start === message ? start : `${start} (omitted)`;
 }
 
 function isAjvIssue(value: unknown): boolean {

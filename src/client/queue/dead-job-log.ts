@@ -1,6 +1,8 @@
 /** Logs the jobs that die in one of a worker's attempts. A job that dies because its worker has crashed is not seen here. */
 
 import { describeError } from '../base/describe-error.ts';
+import { isError } from '../base/sanitize-error.ts';
+import { validationReasons } from '../base/validation-reasons.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { OnAcknowledged } from '../share/acknowledgements.ts';
 import { HeldJob } from './job.ts';
@@ -21,7 +23,7 @@ export class DeadJobLog {
 
   /**
    * The callback for the acknowledgement that kills the job. Only its response shows whether the job was canceled first.
-   * `cause` is a reason, or whatever the handler has thrown.
+   * `cause` is a reason, whatever the handler has thrown, or undefined to log neither.
    */
   whenDead(job: HeldJob<unknown>, cause: unknown, done?: OnAcknowledged): OnAcknowledged {
     return (error) => {
@@ -36,9 +38,9 @@ export class DeadJobLog {
     if (++this.#warnings > MAX_WARNINGS_PER_PERIOD) return void this.#omitted++;
     const more = this.#omitted > 0 ? ` (and ${this.#omitted} more since the last warning)` : '';
     this.#omitted = 0;
-    // The stored reason is not used, because it shows nested objects, which can be the job's value.
-    const why = describeError(cause ?? '').replace(/\s*\n\s*/g, ' ') || 'the handler gave no reason';
-    const error = typeof cause === 'string' ? undefined : cause;
-    this.#cluster.log.warn(`job ${id} of queue ${record.topic} is dead after attempt ${attempt}${more}: ${why}`, error);
+    // Any other object, and the reason that is stored for it, can hold the job's value.
+    const why = typeof cause === 'string' || isError(cause) ? describeError(cause) : validationReasons(cause, '');
+    const line = `job ${id} of queue ${record.topic} is dead after attempt ${attempt}${more}${why && `: ${why}`}`;
+    this.#cluster.log.warn(line.replace(/\s*\n\s*/g, ' '), isError(cause) ? cause : undefined);
   }
 }

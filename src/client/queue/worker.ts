@@ -359,8 +359,11 @@ export class Worker<V> {
     }
     const reason = decision?.reason ?? (thrown && reasonOf(thrown.error));
     if (lock.partition.isQueue) lock.stack = stackOf(decision?.cause) ?? stackOf(thrown?.error);
-    if (decision?.action === 'reject' || (decision?.action !== 'postpone' && this.#diesIfReleased(job)))
-      done = this.#deadJobs.whenDead(job, decision?.cause ?? decision?.reason ?? thrown?.error, done);
+    if (decision?.action === 'reject' || (decision?.action !== 'postpone' && this.#diesIfReleased(job))) {
+      // A program with `onError` logs its errors itself, and may redact them.
+      const cause = this.#settings.onError ? undefined : (decision?.cause ?? decision?.reason ?? thrown?.error);
+      done = this.#deadJobs.whenDead(job, cause, done);
+    }
     if (decision?.action === 'reject') lock.reject(reason, done);
     else if (decision?.action === 'postpone') lock.postpone(decision.pauseMs!, done);
     else lock.release(decision?.pauseMs, reason, done);

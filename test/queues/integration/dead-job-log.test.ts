@@ -36,25 +36,39 @@ test('each way to die is logged once without the value, and retries are not', as
     if (job.id === 'retries') return job.retry();
     if (job.id !== 'recovers' || job.attempt < 3) throw new Error('the mailbox\nis full');
   };
-  assert.deepEqual(await linesOf('mails', handler, { timeoutMs: 500, onError: () => undefined }), [
+  assert.deepEqual(await linesOf('mails', handler, { timeoutMs: 500 }), [
     'job garbage of queue mails is dead after attempt 1: its value cannot be deserialized',
     'job hangs of queue mails is dead after attempt 1: the job timed out after 500 ms',
     'job own of queue mails is dead after attempt 4: the mailbox is full',
     'job rejects of queue mails is dead after attempt 1: no such user',
-    'job retries of queue mails is dead after attempt 3: the handler gave no reason',
+    'job retries of queue mails is dead after attempt 3',
     'job throws of queue mails is dead after attempt 3: the mailbox is full',
   ]);
 });
 
-test('a thrown or rejected object is logged without the objects inside it', async () => {
+test('a thrown or rejected object is not logged, unless it lists invalid fields', async () => {
   await cluster.client().admin().createQueue('objects', { attempts: 1 });
-  const jobs = ['rejects', 'throws'].map((id) => ({ id, value: { card: 'SECRET' } }));
+  const jobs = ['invalid', 'rejects', 'throws'].map((id) => ({ id, value: { card: 'SECRET' } }));
   await cluster.client().queue('objects').addAll(jobs);
   const lines = await linesOf('objects', (job) => {
-    const problem = { code: 'DECLINED', order: job.value };
-    return job.id === 'rejects' ? job.reject(problem) : Promise.reject(problem);
+    const problem = { code: 'DECLINED', ...job.value };
+    if (job.id === 'rejects') return job.reject(problem);
+    const issue = { property: 'card', value: job.value.card, constraints: { isInt: 'card must be an integer number' } };
+    return Promise.reject(job.id === 'invalid' ? [issue] : problem);
   });
-  assert.equal(lines.filter((line) => line.includes('DECLINED')).length, 2);
+  assert.deepEqual(lines, [
+    'job invalid of queue objects is dead after attempt 1: card must be an integer number',
+    'job rejects of queue objects is dead after attempt 1',
+    'job throws of queue objects is dead after attempt 1',
+  ]);
+});
+
+test("with onError, which may redact errors, a dead job is logged without the handler's error", async () => {
+  await cluster.client().admin().createQueue('redacted', { attempts: 1 });
+  await cluster.client().queue('redacted').add(1, { id: 'a' });
+  const handler = () => Promise.reject(new Error('GET /orders?key=SECRET failed'));
+  const lines = await linesOf('redacted', handler, { onError: () => undefined });
+  assert.deepEqual(lines, ['job a of queue redacted is dead after attempt 1']);
 });
 
 test('a job that is canceled just before its last failure is not called dead', async () => {
