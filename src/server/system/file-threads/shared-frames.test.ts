@@ -4,11 +4,23 @@ import { poisonReleasedBuffers } from '../../../common/base/bytes/poison.ts';
 import { seededRandom } from '../../../common/base/random.ts';
 import { forEachSeed } from '../../../common/base/random-tests.test-support.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
+import { disk } from '../files/disk.ts';
 import { type SharedFrame, SharedFrames } from './shared-frames.ts';
 
 poisonReleasedBuffers();
 
 const newFrames = (totalBytes = 4096) => SharedFrames.of(new SimulatedClock(), { totalBytes, minBytes: 128 });
+
+test('on Linux, no frame is shared under ulimit -v', (context) => {
+  const isShared = (limit: string) => {
+    context.mock.method(disk, 'exists', () => true);
+    context.mock.method(disk, 'readFile', () => Buffer.from(`Max address space  ${limit}  unlimited  bytes\n`));
+    const frame = SharedFrames.of(new SimulatedClock()).take(2 ** 20);
+    context.mock.reset();
+    return frame !== undefined;
+  };
+  assert.deepEqual([isShared('unlimited'), isShared('1572864000')], [true, process.platform !== 'linux']);
+});
 
 test('small and very large frames are not shared, and neither is one that finds no space', () => {
   const frames = newFrames();

@@ -10,7 +10,9 @@
 import { assert } from '../../../common/base/assert.ts';
 import { poison } from '../../../common/base/bytes/poison.ts';
 import type { Clock } from '../../../common/base/clock.ts';
+import { disk } from '../files/disk.ts';
 import { memoryLimits } from '../process/memory-limits.ts';
+import { mayLimitAddressSpace } from '../process/process-limits.ts';
 
 export interface SharedFrameSizes {
   readonly totalBytes: number;
@@ -32,6 +34,11 @@ const START_BYTES = 2048;
 
 const instances = new WeakMap<Clock, SharedFrames>();
 
+/** Large batches in shared frames start a thread, and V8 aborts the process if `ulimit -v` leaves no room for one. */
+function defaultSizes(): SharedFrameSizes {
+  return { totalBytes: mayLimitAddressSpace(disk) ? 0 : memoryLimits().sharedFrameBytes, minBytes: MIN_BYTES };
+}
+
 export class SharedFrames {
   readonly #sizes: SharedFrameSizes;
   readonly #pageBytes: number;
@@ -41,9 +48,7 @@ export class SharedFrames {
 
   /** Components that share a clock share an event loop, and therefore an instance. The first call decides its sizes. */
   static of(clock: Clock, sizes?: SharedFrameSizes): SharedFrames {
-    const frames =
-      instances.get(clock) ??
-      new SharedFrames(sizes ?? { totalBytes: memoryLimits().sharedFrameBytes, minBytes: MIN_BYTES });
+    const frames = instances.get(clock) ?? new SharedFrames(sizes ?? defaultSizes());
     instances.set(clock, frames);
     return frames;
   }
