@@ -56,7 +56,7 @@ test('doctor samples all groups together, and notes only those that are far behi
     },
   };
   await using cluster = new Cluster({ bootstrapServers: brokers.bootstrapServers }, { ...systemDependencies, clock });
-  const options = { reachable: new Set([1]), samplesLag: true };
+  const options = { reachable: new Set([1]), lagSamplingMs: Infinity };
   const failed = new Findings();
   failed.error('disk', 'the disk is full', 'Free space.');
   await checkCluster(cluster, failed, options);
@@ -69,6 +69,19 @@ test('doctor samples all groups together, and notes only those that are far behi
     ['note growing-lag also-outpaced', 'note growing-lag outpaced'],
   );
   assert.match(found[0]!.message, /is 6\d min behind, and its lag grew by at least [\d,]+ records in 1\d s/);
+});
+
+test('doctor samples for no longer than --timeout', async () => {
+  await using cluster = await startCluster({ brokers: 1, topics: { old: 1 } });
+  await cluster.produce('old', Array(2).fill({ value: 'x', timestamp: Date.now() - HOUR_MS }));
+  const consumer = cluster
+    .client()
+    .consumer({ groupId: 'g', topics: ['old'], offsetReset: 'earliest', autoCommit: false });
+  for await (const _ of consumer) break;
+  await consumer.commit();
+  const samples = cluster.addFault({ requests: 'OffsetFetch', clientId: 'sluice-doctor' });
+  await new SluiceCommand({ brokers: cluster.bootstrapServers }).run(['doctor', '--timeout', '3s']);
+  assert.ok(samples.hits > 0 && samples.hits < 12, `${samples.hits} requests`);
 });
 
 test("findings name users' topics before internal ones", async () => {

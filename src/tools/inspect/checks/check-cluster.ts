@@ -102,8 +102,8 @@ export interface ClusterCheckOptions {
   readonly used?: UsedResources;
   /** How long a group may stay at the same offset before it is reported as stuck. */
   readonly stuckAfterMs?: number;
-  /** For a caller that checks only once: waits to see whether lag grows, instead of comparing with earlier checks. */
-  readonly samplesLag?: boolean;
+  /** For a caller that checks only once: how long it may wait to see whether lag grows, instead of comparing with earlier checks. */
+  readonly lagSamplingMs?: number;
   /** Checks to run last. */
   readonly moreChecks?: (cluster: CheckedCluster) => readonly Check[];
 }
@@ -116,7 +116,7 @@ export async function checkCluster(
     reachable,
     used = { topic: [], group: [] },
     stuckAfterMs,
-    samplesLag = false,
+    lagSamplingMs,
     moreChecks = () => [],
   }: ClusterCheckOptions,
 ): Promise<void> {
@@ -188,7 +188,7 @@ export async function checkCluster(
   }
   checks.push(...moreChecks({ admin, state, brokers, topics }));
   const unanswered = await runChecks(checks, findings);
-  if (progress !== undefined) await checkLagTrends(cluster, progress, { samplesLag, stuckAfterMs }, findings);
+  if (progress !== undefined) await checkLagTrends(cluster, progress, { lagSamplingMs, stuckAfterMs }, findings);
   const voters = 'voters' in quorum ? quorum.voters.map(({ id }) => id) : [];
   linkCauses(findings, { state, bootstrap: cluster.options.bootstrap, silent, voters, blocked, unanswered });
 }

@@ -60,16 +60,17 @@ export async function checkLagTrends(
   cluster: Cluster,
   progress: GroupProgress,
   {
-    samplesLag,
+    lagSamplingMs,
     stuckAfterMs = DEFAULT_STUCK_AFTER_MS,
-  }: { readonly samplesLag: boolean; readonly stuckAfterMs?: number },
+  }: { readonly lagSamplingMs: number | undefined; readonly stuckAfterMs?: number },
   findings: Findings,
 ): Promise<void> {
-  if (samplesLag && findings.count('error') > 0) return;
-  const find = samplesLag ? sampleLag : compareWithEarlierChecks;
-  for (const { group, behindSeconds, records, seconds } of await find(cluster, progress, stuckAfterMs).catch(
-    recoverWith([]),
-  )) {
+  if (lagSamplingMs !== undefined && findings.count('error') > 0) return;
+  const falling =
+    lagSamplingMs === undefined
+      ? compareWithEarlierChecks(cluster, progress, stuckAfterMs)
+      : sampleLag(cluster, progress, stuckAfterMs, lagSamplingMs);
+  for (const { group, behindSeconds, records, seconds } of await falling.catch(recoverWith([]))) {
     const message = `group ${group} keeps falling behind: it commits, but is ${formatSeconds(Math.floor(behindSeconds))} behind, and its lag grew by at least ${formatCounted(records, 'record')} in ${formatSeconds(seconds)}`;
     const remedy =
       'Unless the traffic is a temporary peak, make the consumers faster, or add consumers if the group has more partitions than members. Retention deletes records even if they are unread.';

@@ -56,7 +56,12 @@ export async function compareWithEarlierChecks(
 }
 
 /** For a caller without history: samples all groups that are far behind, until their trends are known or time is up. */
-export async function sampleLag(cluster: Cluster, progress: GroupProgress, behindMs: number): Promise<FallingGroup[]> {
+export async function sampleLag(
+  cluster: Cluster,
+  progress: GroupProgress,
+  behindMs: number,
+  timeoutMs: number,
+): Promise<FallingGroup[]> {
   const { clock } = cluster.dependencies;
   const stop = new AbortController();
   let sampled: Behind[] = [];
@@ -69,7 +74,7 @@ export async function sampleLag(cluster: Cluster, progress: GroupProgress, behin
       sampled = await measureAgain(cluster, sampled);
     }
   };
-  await withTimeout(clock, MAX_SAMPLING_MS, sample().catch(recoverWith(undefined)));
+  await withTimeout(clock, Math.min(timeoutMs, MAX_SAMPLING_MS), sample().catch(recoverWith(undefined)));
   stop.abort();
   return fallingOf(sampled);
 }

@@ -22,7 +22,7 @@ The checks are read-only by default. With --write, the command creates a topic, 
 back, measures clock skew and deletes the topic. It also writes, reads and deletes an object in the bucket.
 
 If a group with members is further behind than --stuck-after, the command samples its lag for up to 15 seconds, unless it has
-found an error.
+found an error. A shorter --timeout limits that too.
 
 The exit code is 1 if there are errors, and 3 if no broker responds. Warnings do not affect it.`;
 

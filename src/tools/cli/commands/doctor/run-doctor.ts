@@ -83,7 +83,8 @@ export async function runDoctor(options: DoctorOptions): Promise<void> {
       ...(options.migration ? migrationChecks(cluster, found, findings) : []),
       ...(options.write ? [writeCheck(cluster, found, findings)] : []),
     ];
-    await checkCluster(cluster, findings, { reachable, used: options, stuckAfterMs, samplesLag: true, moreChecks });
+    const lagSamplingMs = options.timeout === undefined ? Infinity : duration('--timeout', options.timeout);
+    await checkCluster(cluster, findings, { reachable, used: options, stuckAfterMs, lagSamplingMs, moreChecks });
   }
   printSummary(findings, options);
   const isRejected = findings.all.some(({ check }) => check === 'authentication');
