@@ -101,9 +101,12 @@ itWithEngine('kafka-configs and kafka-acls change and show configs, users, quota
     ],
     ['kafka-acls $B --remove --topic a', /needs --force/, 1],
     ['kafka-acls $B --remove --force --topic a --operation Write', /specify --allow-principal/, 2],
-    ['kafka-acls $B --remove --force --topic a --operation Write --allow-principal User:u', ''],
+    ['kafka-acls $B --remove --force --topic a --operation Write --allow-principal User:u 2> /dev/null', ''],
     [`kafka-acls $B --list --topic a ${operations}`, 'CREATE DESCRIBE READ\n'],
-    [`kafka-acls $B --remove --force --topic a; kafka-acls $B --list ${operations}`, 'DESCRIBE_CONFIGS READ\n'],
+    [
+      `kafka-acls $B --remove --force --topic a 2> /dev/null; kafka-acls $B --list ${operations}`,
+      'DESCRIBE_CONFIGS READ\n',
+    ],
     ['kafka-acls --authorizer-properties a=b --list', /--authorizer-properties is not supported/, 2],
   ]);
 });
