@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { LOOP_TIMEOUT_MS } from '../../../src/client/base/shutdown.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startCluster, type TestCluster } from '../../../src/testing/index.ts';
@@ -102,10 +103,27 @@ describe('a slow reader', { concurrency: 2 }, () => {
   it('gets exactly the committed records after Ctrl-C', async (context) => {
     const { child, stdout, ended } = start(context, 'consume orders --from-beginning --group interrupted');
     await once(stdout, 'readable');
+    await sleep(PAUSE_MS);
     child.kill('SIGINT');
+    await sleep(LOOP_TIMEOUT_MS + PAUSE_MS);
     const { length } = await text(stdout);
     assert.equal((await ended).code, 0);
     assert.deepEqual(await describeGroup('interrupted'), { members: 0, committed: length / LINE_BYTES });
+  });
+
+  it('gets no record twice if the command loses its partition while it waits', async (context) => {
+    await using cluster = await startCluster({ topics: { orders: 1 } });
+    await new SluiceCommand({ brokers: cluster.bootstrapServers }).output(['produce', 'orders'], { input: INPUT });
+    const { stdout, ended } = start(context, 'consume orders -o start -g lost --instance-id a --exit', {
+      brokers: cluster.bootstrapServers,
+    });
+    await once(stdout, 'readable');
+    await cluster.addFault({ requests: 'Heartbeat', error: 'UNKNOWN_MEMBER_ID', times: 1 }).waitForHits();
+    await sleep(PAUSE_MS);
+    const output = await text(stdout);
+    assert.ok(output === INPUT, `${output.length / LINE_BYTES} lines`);
+    assert.equal((await ended).code, 0);
+    assert.equal((await cluster.client().admin().groupLag('lost'))[0].lag, 0);
   });
 });
 

@@ -23,6 +23,10 @@ import { IdleLimit } from './idle-limit.ts';
 import { memberSource } from './idle-sources.ts';
 import { findMemberObstacle } from './member-obstacle.ts';
 import type { RecordPrinter } from './record-printer.ts';
+import { WrittenRanges } from './written-ranges.ts';
+
+/** The process cannot exit before its last write ends, so it stays in its group to commit that, but no longer than the poll interval. */
+const LAST_WRITE_TIMEOUT_MS = 300_000;
 
 export async function consumeAsMember(
   cluster: Cluster,
@@ -50,8 +54,7 @@ export async function consumeAsMember(
     onReset: printMessage,
   });
   consumer.subscribe(topics);
-  const close = () => consumer.close({ timeoutMs: LOOP_TIMEOUT_MS });
-  using _ = printer.onInterrupted(() => void close());
+  using _ = printer.onInterrupted(() => void consumer.close({ timeoutMs: LAST_WRITE_TIMEOUT_MS }));
   using _note = noteEnd({
     isAtEnd: () =>
       !options.exit && consumer.assignment.length > 0 && consumer.assignment.every((each) => consumer.lag(each) === 0),
@@ -61,21 +64,28 @@ export async function consumeAsMember(
   });
   const whyJoining = (): string | undefined => source.whyJoining() && (obstacle?.message ?? source.whyJoining());
   const idle = new IdleLimit(systemClock, idleMs, { ...source, whyJoining });
+  const written = new WrittenRanges();
   try {
     for await (const handled of idle.over(consumer.batchesForHandlers(() => false))) {
-      await printBatch(consumer, handled, printer);
+      await printBatch(consumer, handled, printer, written);
       if (printer.count < printer.max) continue;
       // Unlike the commit in `close`, this one reports a failure.
       if (options.commit) await consumer.commit();
       break;
     }
   } finally {
-    await close();
+    await consumer.close({ timeoutMs: LOOP_TIMEOUT_MS });
   }
 }
 
 /** Stops early at --max, on Ctrl-C and for a rebalance. The rest of the batch then stays uncommitted. */
-async function printBatch(consumer: ConsumerCore, handled: HandledRecord, printer: RecordPrinter): Promise<void> {
+async function printBatch(
+  consumer: ConsumerCore,
+  handled: HandledRecord,
+  printer: RecordPrinter,
+  written: WrittenRanges,
+): Promise<void> {
+  const repeated = written.of(handled);
   let next: Offset | undefined;
   const confirm = async (): Promise<void> => {
     await printer.flush();
@@ -85,6 +95,11 @@ async function printBatch(consumer: ConsumerCore, handled: HandledRecord, printe
   consumer.handled.start(handled, systemClock.monotonicMs());
   try {
     for (const record of recordsOf(handled.batch)) {
+      if (repeated !== undefined && repeated.first <= record.offset && record.offset < repeated.next) {
+        next = record.offset + 1;
+        if (next === repeated.next) await confirm();
+        continue;
+      }
       const printed = printer.print(record);
       const wantsMore = typeof printed === 'boolean' ? printed : await printed;
       next = record.offset + 1;
@@ -96,6 +111,7 @@ async function printBatch(consumer: ConsumerCore, handled: HandledRecord, printe
     next = handled.batch.lastOffset + 1;
   } finally {
     await confirm().finally(() => consumer.handled.endBatch(handled));
+    if (next !== undefined) written.add(handled, next);
     if (consumer.closing.aborted && consumer.assignment.length === 0)
       printWarning(
         'the output was still blocked when the consumer left its group, so its last records are not committed',
