@@ -106,7 +106,9 @@ describe('the installed package', { timeout: 2 * TOUR_TIMEOUT_MS }, () => {
     const asOther = hasOtherUsers
       ? ['setpriv', `--reuid=${OTHER_USER}`, `--regid=${OTHER_USER}`, '--clear-groups']
       : ['unshare', `--map-user=${OTHER_USER}`];
-    const system = await tour(app, [...(process.getuid!() === 0 ? asOther : []), './node', 'tour.mjs']);
+    // With root's private directories on the PATH, a missing command would be reported as not executable.
+    const variables = { PATH: '/usr/bin:/bin' };
+    const system = await tour(app, [...(process.getuid!() === 0 ? asOther : []), './node', 'tour.mjs'], variables);
     assert.ok(system.user > 0);
   });
 });
