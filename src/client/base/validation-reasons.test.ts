@@ -28,10 +28,11 @@ const tooShort = {
   value: 'SECRET',
   property: 'password',
   children: [],
-  constraints: { minLength: 'password must be longer than 8 characters', matches: 'needs a digit' },
+  constraints: { minLength: 'password must be longer than or equal to 8 characters', matches: 'needs a digit' },
 };
 const nested = { target: { user: input }, value: input, property: 'user', children: [tooShort] };
-const NESTED_REASONS = 'user.password: password must be longer than 8 characters; user.password is invalid (matches)';
+const NESTED_REASONS =
+  'user.password: password must be longer than or equal to 8 characters; user.password is invalid (matches)';
 const DEFAULT_MESSAGES = [
   'email must be an email',
   'items.0.id must be a UUID',
@@ -56,7 +57,11 @@ const valibot = new v.ValiError(v.safeParse(v.object({ password: v.pipe(v.string
 for (const [title, error, expected] of [
   ['an Ajv error', ajv, `validation failed: ${AJV_REASONS}`],
   ["Ajv's list as the cause", new Error('bad order', { cause: ajv.errors }), `bad order: ${AJV_REASONS}`],
-  ["class-validator's list", [tooShort], 'password must be longer than 8 characters; password is invalid (matches)'],
+  [
+    "class-validator's list",
+    [tooShort],
+    'password must be longer than or equal to 8 characters; password is invalid (matches)',
+  ],
   [
     'a class-validator message that quotes the value',
     [{ ...tooShort, constraints: { minLength: 'SECRET is too short' } }],
@@ -75,8 +80,21 @@ for (const [title, error, expected] of [
   ],
   [
     'a NestJS exception with custom messages that quote the value',
-    nest({ message: ['SECRET is not a card number', 'card must be valid: SECRET', 'pin must not be SECRET'] }),
-    'Bad Request Exception: card must be (omitted); pin must not be (omitted)',
+    nest({
+      message: [
+        'SECRET is not a card number',
+        'SECRET must be a valid IBAN',
+        'DE89370400440532SECRET must be a string',
+        'card must be a string but got 4111 1111 1111 1112',
+        'pin must not be 1234',
+      ],
+    }),
+    'Bad Request Exception',
+  ],
+  [
+    'a class-validator message that begins with the omitted value',
+    [{ property: 'email', children: [], constraints: { isEmail: 'SECRET must be an email' } }],
+    'email is invalid (isEmail)',
   ],
   [
     'a class-validator message that quotes an element of the value',
@@ -125,8 +143,11 @@ for (const [title, error, expected] of [
 test('the reasons are limited in number and length, even if they form a cycle', () => {
   const cyclic = { property: 'a', children: [], constraints: { ['😀'.repeat(5000)]: 'long' } };
   cyclic.children.push(cyclic, cyclic);
-  const many = nest({ message: Array.from({ length: 100_000 }, (_, index) => `field${index} must exist`) });
-  assert.match(describeError(many), /^Bad Request Exception: field0 must exist; .*field19 must exist; and more$/);
+  const many = nest({ message: Array.from({ length: 100_000 }, (_, index) => `field${index} should not exist`) });
+  assert.match(
+    describeError(many),
+    /^Bad Request Exception: field0 should not exist; .*field19 should not exist; and more$/,
+  );
   const text = describeError(new Error('invalid', { cause: [cyclic] }));
   assert.ok(text.startsWith('invalid: a is invalid (😀') && text.length <= 1000 && text.isWellFormed(), text);
 });

@@ -3,6 +3,8 @@
  * errors also hold the validated values, so only the fields that are named here are ever read.
  */
 
+import { parseDefaultMessage } from './default-messages.ts';
+
 const MAX_ISSUES = 100;
 const MAX_REASONS = 20;
 const MAX_REASON_LENGTH = 200;
@@ -12,14 +14,6 @@ const MAX_DEPTH = 10;
 const ISSUE_LISTS = ['errors', 'validation', 'details', 'inner', 'issues'];
 /** Ajv's other `params` can hold values. */
 const AJV_PROPERTY_PARAMS = ['additionalProperty', 'unevaluatedProperty', 'missingProperty', 'propertyName'];
-/**
- * How class-validator's default messages begin: a field, "must" or "should", and a rule in plain words. Any other text is the
- * application's own, which can quote the value.
- */
-const DEFAULT_MESSAGE =
-  /^(?:[\w.]*(?:each value in|nested property|property) ){0,2}[A-Za-z_][\w.]* (?:must|should)(?: (?:[a-z]+|[A-Z]{2,4}|-?\d{1,4})(?= |$))*/;
-/** The end of its messages that quote the expected values, which can be API keys. */
-const EXPECTED_VALUES = /((?:must|should not) be (?:equal to|one of the following values)):? .*/s;
 const VALUE_KEYS: readonly PropertyKey[] = ['value', 'data', 'schema', '_original'];
 
 /** The reasons as one line, or an empty string. Omits those that `message` already gives. */
@@ -30,8 +24,8 @@ export function validationReasons(error: unknown, message: string): string {
   // NestJS's HttpException. The `response` of an HTTP client's error has no such lists.
   if (typeof field(error, 'status') === 'number') {
     const response = field(error, 'response');
-    for (const each of listOf(field(response, 'message')).flatMap((text) => defaultReason(text) ?? []))
-      reasons.add(each);
+    for (const each of listOf(field(response, 'message')).flatMap((text) => parseDefaultMessage(text) ?? []))
+      reasons.add(each.text);
     for (const key of ['message', 'errors']) reasons.addAll(field(response, key));
   }
   return reasons.toString();
@@ -82,13 +76,10 @@ class ReasonList {
     const property = text(issue, 'property');
     const path = property === undefined ? parents : [...parents, property];
     const name = path.join('.');
-    const value = field(issue, 'value');
-    const shownValue = typeof value === 'string' || typeof value === 'number' ? String(value) : '';
     for (const [rule, message] of Object.entries(field(issue, 'constraints') ?? {}).slice(0, MAX_ISSUES)) {
-      const reason = defaultReason(message);
-      if (reason === undefined || (shownValue !== '' && mentions(reason, shownValue)))
-        this.add(`${name} is invalid (${rule})`.trimStart());
-      else this.add(name === '' || mentions(reason, name) ? reason : `${name}: ${reason}`);
+      const parsed = parseDefaultMessage(message);
+      if (parsed === undefined || parsed.field !== property) this.add(`${name} is invalid (${rule})`.trimStart());
+      else this.add(parents.length === 0 ? parsed.text : `${name}: ${parsed.text}`);
     }
     if (path.length < MAX_DEPTH) this.addAll(field(issue, 'children'), path);
   }
@@ -106,13 +97,6 @@ class ReasonList {
     const reasons = [...this.#reasons].filter((each) => !this.#message.includes(each));
     return [...reasons.slice(0, MAX_REASONS), ...(reasons.length > MAX_REASONS ? ['and more'] : [])].join('; ');
   }
-}
-
-/** The part of a message from class-validator that is safe to show. */
-function defaultReason(message: unknown): string | undefined {
-  if (typeof message !== 'string') return undefined;
-  const [start] = DEFAULT_MESSAGE.exec(message.slice(0, MAX_REASON_LENGTH).replace(EXPECTED_VALUES, '$1')) ?? [];
-  return start === undefined || start === message ? start : `${start} (omitted)`;
 }
 
 function isAjvIssue(value: unknown): boolean {
