@@ -181,8 +181,9 @@ Error codes are stable. Broker errors use the Kafka error names.
 A command waits for the program that reads its output. If that program closes the pipe, as \`head\` does, the command
 stops with exit code 0, and \`produce --report\` warns if it had input left. If the output cannot be written, the command
 fails. \`consume --group\` commits only the records that it has written, and leaves its group in both cases. A record in
-a pipe counts as written, even if the reader never reads it. After Ctrl-C or SIGTERM, the command finishes its
-current write of about 64 KiB and commits it. A second signal ends the command at once.
+a pipe counts as written, even if the reader never reads it. If the reader is still blocked five seconds after Ctrl-C or
+SIGTERM, the command leaves its group and warns that its last write is not committed. A write has about 4 KiB, or 64 KiB if the
+reader has been fast until then.
 
 If one write takes longer than five minutes, the command leaves its group until the write ends, and then continues after those
 records. They are repeated only if another member takes over the partition, or if the command is stopped first.

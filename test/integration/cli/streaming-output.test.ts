@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LOOP_TIMEOUT_MS } from '../../../src/client/base/shutdown.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startCluster, type TestCluster } from '../../../src/testing/index.ts';
@@ -103,12 +102,22 @@ describe('a slow reader', { concurrency: 2 }, () => {
   it('gets exactly the committed records after Ctrl-C', async (context) => {
     const { child, stdout, ended } = start(context, 'consume orders --from-beginning --group interrupted');
     await once(stdout, 'readable');
-    await sleep(PAUSE_MS);
     child.kill('SIGINT');
-    await sleep(LOOP_TIMEOUT_MS + PAUSE_MS);
     const { length } = await text(stdout);
     assert.equal((await ended).code, 0);
     assert.deepEqual(await describeGroup('interrupted'), { members: 0, committed: length / LINE_BYTES });
+  });
+
+  it('does not keep a stopped command in its group, and gets few uncommitted records', async (context) => {
+    const { child, stdout, ended } = start(context, 'consume orders --from-beginning --group stopped');
+    await once(stdout, 'readable');
+    await sleep(PAUSE_MS);
+    child.kill('SIGTERM');
+    await eventually(async () => assert.equal((await describeGroup('stopped')).members, 0));
+    const { length } = await text(stdout);
+    assert.equal((await ended).code, 0);
+    const uncommittedBytes = length - (await describeGroup('stopped')).committed * LINE_BYTES;
+    assert.ok(uncommittedBytes >= 0 && uncommittedBytes < 10_000, `${uncommittedBytes} bytes are uncommitted`);
   });
 
   it('gets no record twice if the command loses its partition while it waits', async (context) => {

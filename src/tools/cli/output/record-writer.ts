@@ -4,13 +4,19 @@ import { type ByteSink, createByteSink, OutputClosedError } from '../../../serve
 import { STANDARD_STREAM } from '../../../server/system/files/byte-source.ts';
 import { leaveOutputErrorsToWriter } from './output.ts';
 
-const FLUSH_BYTES = 64 * 1024;
+const LARGE_WRITE_BYTES = 64 * 1024;
+/** A group member cannot commit the records of an unfinished write, so a reader gets small ones until it has proved to be fast. */
+const SMALL_WRITE_BYTES = 4 * 1024;
+/** More than a pipe or a socket buffers. */
+const FAST_AFTER_BYTES = 2 ** 20;
+const SLOW_WRITE_MS = 100;
 
 export class RecordWriter {
   readonly #sink: ByteSink;
   readonly #failure = new AbortController();
   #chunks: Uint8Array[] = [];
   #bytes = 0;
+  #bytesSinceSlowWrite = 0;
   #isFlushPlanned = false;
   #flushed: Promise<void> = Promise.resolve();
 
@@ -30,11 +36,12 @@ export class RecordWriter {
     if (this.#failure.signal.aborted) return this.#flushed;
     this.#chunks.push(bytes);
     this.#bytes += bytes.length;
-    if (this.#bytes >= FLUSH_BYTES) return this.flush();
+    const isFast = this.#bytesSinceSlowWrite >= FAST_AFTER_BYTES;
+    if (this.#bytes >= (isFast ? LARGE_WRITE_BYTES : SMALL_WRITE_BYTES)) return this.flush();
     if (this.#isFlushPlanned) return undefined;
     this.#isFlushPlanned = true;
     // Flush after this event loop turn, so that a user who is tailing a topic sees each record immediately. While the
-    // reader is busy, records collect here instead, where they count toward FLUSH_BYTES.
+    // reader is busy, records collect here instead, where they count toward the size of a write.
     const flush = (): void => {
       this.#isFlushPlanned = false;
       void this.flush();
@@ -50,9 +57,16 @@ export class RecordWriter {
     const output = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);
     this.#chunks = [];
     this.#bytes = 0;
-    this.#flushed = this.#flushed.then(() => this.#sink.write(output));
+    this.#flushed = this.#flushed.then(() => this.#writeNow(output));
     this.#flushed.catch((error: unknown) => this.#failure.abort(error));
     return this.#flushed;
+  }
+
+  async #writeNow(output: Uint8Array): Promise<void> {
+    const startMs = systemClock.monotonicMs();
+    await this.#sink.write(output);
+    const isSlow = systemClock.monotonicMs() - startMs > SLOW_WRITE_MS;
+    this.#bytesSinceSlowWrite = isSlow ? 0 : this.#bytesSinceSlowWrite + output.length;
   }
 
   async close(): Promise<void> {

@@ -25,9 +25,6 @@ import { findMemberObstacle } from './member-obstacle.ts';
 import type { RecordPrinter } from './record-printer.ts';
 import { WrittenRanges } from './written-ranges.ts';
 
-/** The process cannot exit before its last write ends, so it stays in its group to commit that, but no longer than the poll interval. */
-const LAST_WRITE_TIMEOUT_MS = 300_000;
-
 export async function consumeAsMember(
   cluster: Cluster,
   topics: RegExp | readonly string[],
@@ -54,7 +51,8 @@ export async function consumeAsMember(
     onReset: printMessage,
   });
   consumer.subscribe(topics);
-  using _ = printer.onInterrupted(() => void consumer.close({ timeoutMs: LAST_WRITE_TIMEOUT_MS }));
+  const close = () => consumer.close({ timeoutMs: LOOP_TIMEOUT_MS });
+  using _ = printer.onInterrupted(() => void close());
   using _note = noteEnd({
     isAtEnd: () =>
       !options.exit && consumer.assignment.length > 0 && consumer.assignment.every((each) => consumer.lag(each) === 0),
@@ -74,7 +72,7 @@ export async function consumeAsMember(
       break;
     }
   } finally {
-    await consumer.close({ timeoutMs: LOOP_TIMEOUT_MS });
+    await close();
   }
 }
 
