@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { eventually } from '../../src/common/base/until.test-support.ts';
 import { createAcls } from '../../src/common/protocol/apis/create-acls.ts';
 import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { STATE_CONFIG, StateRequests } from '../harness/protocol/state-requests.ts';
@@ -31,7 +32,8 @@ test('a broker with a 512 MiB heap keeps serving existing clients while others e
     for (let first = 1; first <= count; first += 50) {
       await Promise.all(Array.from({ length: 50 }, (_, index) => send(first + index)));
     }
-    assert.match(broker.output(), new RegExp(`${kind}.*share of the heap`));
+    // The broker may not have read the requests that wait, which have no response.
+    await eventually(async () => assert.match(broker.output(), new RegExp(`${kind}.*share of the heap`)));
   };
 
   await flood('metadata', 50, (index) => {
