@@ -1,28 +1,32 @@
 /** Writes formatted records to a file or standard output, many at a time. Nothing is written after a failure. */
+import { fstatSync } from 'node:fs';
 import { systemClock } from '../../../common/base/clock.ts';
 import { type ByteSink, createByteSink, OutputClosedError } from '../../../server/system/files/byte-sink.ts';
 import { STANDARD_STREAM } from '../../../server/system/files/byte-source.ts';
 import { leaveOutputErrorsToWriter } from './output.ts';
 
 const LARGE_WRITE_BYTES = 64 * 1024;
-/** A group member cannot commit the records of an unfinished write, so a reader gets small ones until it has proved to be fast. */
+/** A group member cannot commit the records of an unfinished write, so its reader gets small ones until it has proved to be fast. */
 const SMALL_WRITE_BYTES = 4 * 1024;
 /** More than a pipe or a socket buffers. */
 const FAST_AFTER_BYTES = 2 ** 20;
 const SLOW_WRITE_MS = 100;
+const STDOUT = 1;
 
 export class RecordWriter {
   readonly #sink: ByteSink;
   readonly #failure = new AbortController();
+  readonly #startsSmall: boolean;
   #chunks: Uint8Array[] = [];
   #bytes = 0;
   #bytesSinceSlowWrite = 0;
   #isFlushPlanned = false;
   #flushed: Promise<void> = Promise.resolve();
 
-  /** The path `-` is standard output. Throws OUTPUT_FAILED. */
-  constructor(path: string) {
+  /** The path `-` is standard output. `commits` says that the caller commits what is written. Throws OUTPUT_FAILED. */
+  constructor(path: string, { commits = false } = {}) {
     this.#sink = createByteSink(path);
+    this.#startsSmall = commits && path === STANDARD_STREAM && !fstatSync(STDOUT).isFile();
     if (path === STANDARD_STREAM) leaveOutputErrorsToWriter();
   }
 
@@ -36,8 +40,8 @@ export class RecordWriter {
     if (this.#failure.signal.aborted) return this.#flushed;
     this.#chunks.push(bytes);
     this.#bytes += bytes.length;
-    const isFast = this.#bytesSinceSlowWrite >= FAST_AFTER_BYTES;
-    if (this.#bytes >= (isFast ? LARGE_WRITE_BYTES : SMALL_WRITE_BYTES)) return this.flush();
+    const isSmall = this.#startsSmall && this.#bytesSinceSlowWrite < FAST_AFTER_BYTES;
+    if (this.#bytes >= (isSmall ? SMALL_WRITE_BYTES : LARGE_WRITE_BYTES)) return this.flush();
     if (this.#isFlushPlanned) return undefined;
     this.#isFlushPlanned = true;
     // Flush after this event loop turn, so that a user who is tailing a topic sees each record immediately. While the

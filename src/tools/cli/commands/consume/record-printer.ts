@@ -43,7 +43,7 @@ export class RecordPrinter {
     this.#ambiguousNulls = options.json ? [] : ambiguousNulls(options.format);
     this.#filter = recordFilter(options);
     this.#unpack = recordUnpacker(options.unpack);
-    this.#writer = new RecordWriter(options.output);
+    this.#writer = new RecordWriter(options.output, { commits: options.group !== undefined && options.commit });
   }
 
   /** Returns false if --max is reached. Returns a promise only if the caller must wait for the output or a schema. */
