@@ -183,7 +183,7 @@ stops with exit code 0, and \`produce --report\` warns if it had input left. If 
 fails. \`consume --group\` commits only the records that it has written, and leaves its group in both cases. A record in
 a pipe counts as written, even if the reader never reads it. If the reader is still blocked five seconds after Ctrl-C or
 SIGTERM, the command leaves its group and warns that its last write is not committed. That write has about 4 KiB of records, or 64 KiB
-if the reader has been fast until then or you use \`--output\`.
+if the reader has been fast until then.
 
 If one write takes longer than five minutes, the command leaves its group until the write ends, and then continues after those
 records. They are repeated only if another member takes over the partition, or if the command is stopped first.

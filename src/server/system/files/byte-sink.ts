@@ -1,5 +1,5 @@
 /** Writes bytes to a file or to standard output, with backpressure. */
-import { accessSync, constants, statSync } from 'node:fs';
+import { accessSync, constants, fstatSync, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
@@ -45,6 +45,12 @@ export function createByteSink(path: string): ByteSink {
     write: (bytes) => enqueue((handle) => handle.writeFile(bytes)),
     close: () => enqueue((handle) => handle.close()),
   };
+}
+
+/** Whether the path is a pipe, a socket or a device, whose writes may wait for a reader. Call it after `createByteSink`. */
+export function hasReader(path: string): boolean {
+  const status = path === STANDARD_STREAM ? fstatSync(process.stdout.fd) : statSync(path, { throwIfNoEntry: false });
+  return status?.isFile() === false;
 }
 
 function checkWritable(path: string): void {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { systemClock } from '../../../common/base/clock.ts';
@@ -27,6 +28,19 @@ test('the file has all records in order when the writer is closed', async () => 
   }
   await writer.close();
   assert.equal(readFileSync(path, 'utf8'), expected.join(''));
+});
+
+test('only a committing writer to something other than a file starts with small writes', {
+  skip: process.platform === 'win32' && 'needs /dev/null',
+}, async () => {
+  const waits = async (path: string, commits: boolean) => {
+    const writer = new RecordWriter(path, { commits });
+    const written = writer.write(Buffer.alloc(5000));
+    await writer.close();
+    return written !== undefined;
+  };
+  const results = [await waits(devNull, true), await waits(devNull, false), await waits(join(home, 'new'), true)];
+  assert.deepEqual(results, [true, false, false]);
 });
 
 test('a file that cannot be written is rejected before there is output', () => {

@@ -1,7 +1,6 @@
 /** Writes formatted records to a file or standard output, many at a time. Nothing is written after a failure. */
-import { fstatSync } from 'node:fs';
 import { systemClock } from '../../../common/base/clock.ts';
-import { type ByteSink, createByteSink, OutputClosedError } from '../../../server/system/files/byte-sink.ts';
+import { type ByteSink, createByteSink, hasReader, OutputClosedError } from '../../../server/system/files/byte-sink.ts';
 import { STANDARD_STREAM } from '../../../server/system/files/byte-source.ts';
 import { leaveOutputErrorsToWriter } from './output.ts';
 
@@ -11,7 +10,6 @@ const SMALL_WRITE_BYTES = 4 * 1024;
 /** More than a pipe or a socket buffers. */
 const FAST_AFTER_BYTES = 2 ** 20;
 const SLOW_WRITE_MS = 100;
-const STDOUT = 1;
 
 export class RecordWriter {
   readonly #sink: ByteSink;
@@ -26,7 +24,7 @@ export class RecordWriter {
   /** The path `-` is standard output. `commits` says that the caller commits what is written. Throws OUTPUT_FAILED. */
   constructor(path: string, { commits = false } = {}) {
     this.#sink = createByteSink(path);
-    this.#startsSmall = commits && path === STANDARD_STREAM && !fstatSync(STDOUT).isFile();
+    this.#startsSmall = commits && hasReader(path);
     if (path === STANDARD_STREAM) leaveOutputErrorsToWriter();
   }
 
