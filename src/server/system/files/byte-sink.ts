@@ -6,6 +6,8 @@ import { SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
 import { STANDARD_STREAM } from './byte-source.ts';
 import { fileProblem } from './file-problem.ts';
 
+const STDOUT = 1;
+
 export interface ByteSink {
   /** Resolves when the operating system has taken the bytes. Rejects with OUTPUT_FAILED. */
   write(bytes: Uint8Array): Promise<void>;
@@ -49,7 +51,7 @@ export function createByteSink(path: string): ByteSink {
 
 /** Whether the path is a pipe, a socket or a device, whose writes may wait for a reader. Call it after `createByteSink`. */
 export function hasReader(path: string): boolean {
-  const status = path === STANDARD_STREAM ? fstatSync(process.stdout.fd) : statSync(path, { throwIfNoEntry: false });
+  const status = path === STANDARD_STREAM ? fstatSync(STDOUT) : statSync(path, { throwIfNoEntry: false });
   return status?.isFile() === false;
 }
 
