@@ -8,13 +8,12 @@ export const FILES_AT_ONCE = 2;
 /** The dependencies of `ecosystem`, `deploy` and `install` take too long to install. */
 export const SLOW_SUITES: readonly SuiteName[] = ['console', 'compat', 'cluster', 'shop'];
 
-/** Fixed seeds, so that only the commit decides the result, and fewer faults, restarts and upgrades than in the nightly run. */
+/** Fixed seeds, so that only the commit decides the result, and fewer faults and restarts than in the nightly run. */
 export const SHORT_FORMS: Readonly<Record<string, string>> = {
   SLUICE_SEED: '1',
   SLUICE_SEED_SHARE: '0.03',
   // Draws three secured voters for cluster/real-clients. Adding a layout or a released version changes the draw.
   SLUICE_LAYOUT_SEED: '437',
-  SLUICE_UPGRADES: 'short',
   SLUICE_CLUSTER_KILLS: '2',
   SLUICE_CLUSTER_MINUTES: '0.5',
   SLUICE_CLUSTER_ROUNDS: '1',

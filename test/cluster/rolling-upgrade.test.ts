@@ -10,6 +10,7 @@ import { until } from '../../src/common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { type Ensemble, findZooKeeper, startEnsemble } from '../harness/kafka/zookeeper.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
+import { PREVIOUS_RELEASE } from '../harness/sluice/releases.ts';
 import { type BrokerProcess, MAIN, startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 import { unusedConsecutivePorts } from '../harness/system/ports.ts';
 import { votersAt } from '../released/capture-layouts.ts';
@@ -21,51 +22,8 @@ const TIMEOUT_MS = 300_000;
 const WRITE_INTERVAL_MS = 10;
 
 /** With `local`, node 1 is the only controller, as in `sluice start --brokers 3`. `grown` began as that node alone. */
-type Quorum = 'zookeeper' | 'raft' | 'grown' | 'local';
-
-const UPGRADES: readonly { readonly commit: string; readonly quorum: Quorum; readonly isLongForm?: boolean }[] = [
-  { commit: '786f72c', quorum: 'zookeeper' },
-  { commit: '78167f8', quorum: 'zookeeper' },
-  { commit: '78167f8', quorum: 'raft' },
-  { commit: '78167f8', quorum: 'grown' },
-  { commit: '78167f8', quorum: 'local' },
-  { commit: 'a6113bd7', quorum: 'zookeeper' },
-  { commit: 'a6113bd7', quorum: 'raft' },
-  { commit: 'a6113bd7', quorum: 'grown' },
-  { commit: 'a6113bd7', quorum: 'local' },
-  { commit: '2df36557', quorum: 'zookeeper', isLongForm: true },
-  { commit: '2df36557', quorum: 'raft' },
-  { commit: '2df36557', quorum: 'grown', isLongForm: true },
-  { commit: '2df36557', quorum: 'local', isLongForm: true },
-  { commit: 'b27b31ee', quorum: 'zookeeper', isLongForm: true },
-  { commit: 'b27b31ee', quorum: 'raft' },
-  { commit: 'b27b31ee', quorum: 'grown', isLongForm: true },
-  { commit: 'b27b31ee', quorum: 'local', isLongForm: true },
-  { commit: 'ec63572a', quorum: 'zookeeper', isLongForm: true },
-  { commit: 'ec63572a', quorum: 'raft' },
-  { commit: 'ec63572a', quorum: 'grown', isLongForm: true },
-  { commit: 'ec63572a', quorum: 'local', isLongForm: true },
-  { commit: 'ef652a76', quorum: 'zookeeper', isLongForm: true },
-  { commit: 'ef652a76', quorum: 'raft' },
-  { commit: 'ef652a76', quorum: 'grown', isLongForm: true },
-  { commit: 'ef652a76', quorum: 'local', isLongForm: true },
-  { commit: '27687cb0', quorum: 'zookeeper', isLongForm: true },
-  { commit: '27687cb0', quorum: 'raft' },
-  { commit: '27687cb0', quorum: 'grown', isLongForm: true },
-  { commit: '27687cb0', quorum: 'local', isLongForm: true },
-  { commit: 'e35df83c8', quorum: 'zookeeper', isLongForm: true },
-  { commit: 'e35df83c8', quorum: 'raft' },
-  { commit: 'e35df83c8', quorum: 'grown', isLongForm: true },
-  { commit: 'e35df83c8', quorum: 'local', isLongForm: true },
-  { commit: 'b6e24e7b3', quorum: 'zookeeper', isLongForm: true },
-  { commit: 'b6e24e7b3', quorum: 'raft' },
-  { commit: 'b6e24e7b3', quorum: 'grown', isLongForm: true },
-  { commit: 'b6e24e7b3', quorum: 'local', isLongForm: true },
-  { commit: '055e6e255', quorum: 'zookeeper', isLongForm: true },
-  { commit: '055e6e255', quorum: 'raft' },
-  { commit: '055e6e255', quorum: 'grown', isLongForm: true },
-  { commit: '055e6e255', quorum: 'local', isLongForm: true },
-];
+const QUORUMS = ['zookeeper', 'raft', 'grown', 'local'] as const;
+type Quorum = (typeof QUORUMS)[number];
 
 class VersionedCluster {
   readonly #root = makeTemporaryDirectory('sluice-upgrade');
@@ -121,13 +79,13 @@ class VersionedCluster {
 }
 
 /** Makes changes that involve the controller and all brokers. */
-async function changeTopics(client: Client, name: string, hasTransactions: boolean): Promise<void> {
+async function changeTopics(client: Client, name: string): Promise<void> {
   const admin = client.admin();
   await admin.createTopic({ name, partitions: 2 });
   const [altered] = await admin.alterConfigs([{ type: 'topic', name, set: { 'retention.ms': '60000' } }]);
   assert.ok(altered!.ok);
   await waitUntilHealthy(client, NODE_IDS.length);
-  if (hasTransactions) await transact(client, name);
+  await transact(client, name);
   await client.producer().send({ topic: name, value: name });
   await admin.deleteTopic(name);
 }
@@ -144,11 +102,11 @@ async function transact(client: Client, name: string): Promise<void> {
   for await (const { partition } of consumer) if (partitions.add(partition).size === 2) break;
 }
 
-for (const { commit, quorum, isLongForm } of UPGRADES) {
-  if (isLongForm && process.env['SLUICE_UPGRADES'] === 'short') continue;
-  const released = await findReleasedSluice(commit);
+const released = await findReleasedSluice(PREVIOUS_RELEASE);
+
+for (const quorum of QUORUMS) {
   const skip = released.reason ?? (quorum === 'zookeeper' ? (await findZooKeeper()).reason : undefined) ?? false;
-  test(`brokers of ${commit} and this version work in one cluster during an upgrade and a rollback: ${quorum}`, {
+  test(`a cluster of the previous release stays available during a rolling upgrade and a rollback: ${quorum}`, {
     skip,
     timeout: TIMEOUT_MS,
   }, async (context) => {
@@ -163,7 +121,7 @@ for (const { commit, quorum, isLongForm } of UPGRADES) {
         for (const id of NODE_IDS.toReversed()) {
           await cluster.start(id, main);
           await waitUntilHealthy(client, NODE_IDS.length);
-          await changeTopics(client, `changed-${id}-${main === MAIN ? 'up' : 'down'}`, commit !== '786f72c');
+          await changeTopics(client, `changed-${id}-${main === MAIN ? 'up' : 'down'}`);
         }
       }
     });

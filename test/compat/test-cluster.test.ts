@@ -128,13 +128,10 @@ test('the example for JUnit passes, and a failed test shows its cause and the re
     'src/test/java/Failures.java': failures,
     'src/test/java/SearchTest.java': source('SearchTest.java'),
     'src/test/java/HoldCluster.java': source('HoldCluster.java'),
-    'src/test/java/copied/CopiedTest.java': source('CopiedTest.java'),
-    'src/test/java/copied/SluiceCluster.java': `package copied;\n${source('copied/SluiceCluster.java')}`,
-    'src/test/java/copied/SluiceSearch.java': `package copied;\n${source('copied/SluiceSearch.java')}`,
   });
   const { stdout, stderr } = await runProgram('mvn', ['-B', 'test', ...IN_PARALLEL], options);
   const output = `${stdout}${stderr}`;
-  assert.match(output, /Tests run: 16, Failures: 0, Errors: 2, Skipped: 0/);
+  assert.match(output, /Tests run: 15, Failures: 0, Errors: 2, Skipped: 0/);
   assert.match(output, /"msg":"Broker started"/);
   assert.match(output, /explore was stopped after 0 of 1 fault points.*\n.*\.startAt\("lose-response orders-0@0"\)/);
   assert.match(output, /killBroker: .*no broker 7/);

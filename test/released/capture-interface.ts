@@ -1,10 +1,11 @@
 /**
- * Writes the public interface of this version: commands with their options, fields of the JSON output, option names, API
- * versions and exports. `interface.test.ts` compares it with later versions.
+ * Writes the public interface of this version to `interface.json`: commands with their options, fields of the JSON output,
+ * config names, API versions and exports. `interface.test.ts` compares the code with that snapshot.
  *
- * usage: node dist/test/released/capture-interface.js FILE      at the released commit
+ * usage: node dist/test/released/capture-interface.js
  */
 import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import * as main from 'sluice';
 import * as kafkajs from 'sluice/kafkajs';
@@ -12,16 +13,19 @@ import { JSON_OUTPUT } from '../../scripts/json-output.ts';
 import { brokerOptionNames } from '../../src/server/config/broker-options.ts';
 import { topicOptionNames } from '../../src/server/config/topic-options.ts';
 import { createProgram } from '../../src/tools/cli/program.ts';
+import { projectRoot } from '../harness/system/paths.ts';
 
-export interface ReleasedCommand {
+export const SNAPSHOT_FILE: string = join(projectRoot, 'test/released/interface.json');
+
+export interface PublicCommand {
   readonly aliases: readonly string[];
   /** `--name <value>` as the help shows it. */
   readonly options: readonly string[];
   readonly arguments: readonly string[];
 }
 
-export interface ReleasedInterface {
-  readonly commands: Readonly<Record<string, ReleasedCommand>>;
+export interface PublicInterface {
+  readonly commands: Readonly<Record<string, PublicCommand>>;
   /** Allowed values by command and option, for options that have a fixed list. */
   readonly choices: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>>;
   readonly jsonOutput: Readonly<Record<string, { readonly kind: string; readonly shape: unknown }>>;
@@ -32,8 +36,8 @@ export interface ReleasedInterface {
   readonly exports: Readonly<Record<string, readonly string[]>>;
 }
 
-function commandsOf(command: Command, path: string): Record<string, ReleasedCommand> {
-  const own: ReleasedCommand = {
+function commandsOf(command: Command, path: string): Record<string, PublicCommand> {
+  const own: PublicCommand = {
     aliases: command.aliases(),
     options: command.options.map(({ flags }) => flags).sort(),
     arguments: command.registeredArguments.map(
@@ -44,13 +48,13 @@ function commandsOf(command: Command, path: string): Record<string, ReleasedComm
   return Object.assign({ [path]: own }, ...below);
 }
 
-function choicesOf(command: Command, path: string): ReleasedInterface['choices'] {
+function choicesOf(command: Command, path: string): PublicInterface['choices'] {
   const limited = command.options.flatMap(({ long, argChoices }) => (long && argChoices ? [[long, argChoices]] : []));
   const own = limited.length > 0 ? { [path]: Object.fromEntries(limited) } : {};
   return Object.assign(own, ...command.commands.map((each) => choicesOf(each, `${path} ${each.name()}`.trim())));
 }
 
-export async function describeInterface(): Promise<ReleasedInterface> {
+export async function describeInterface(): Promise<PublicInterface> {
   await using broker = await main.startBroker();
   await using client = new main.Client({ brokers: broker.bootstrapServers });
   const [answer] = await client.admin().describeVersions();
@@ -67,5 +71,5 @@ export async function describeInterface(): Promise<ReleasedInterface> {
 }
 
 if (process.argv[1] === import.meta.filename) {
-  writeFileSync(process.argv[2]!, `${JSON.stringify(await describeInterface(), null, 1)}\n`);
+  writeFileSync(SNAPSHOT_FILE, `${JSON.stringify(await describeInterface(), null, 2)}\n`);
 }

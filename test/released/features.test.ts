@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { avro, type Client, type Deserializer, jsonSchema, protobuf, string } from 'sluice';
 import { eventually, until } from '../../src/common/base/until.test-support.ts';
+import { releasesSince } from '../harness/sluice/releases.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { DELAY_MS, openFeatures } from './features.ts';
 
@@ -89,7 +90,7 @@ test('a bucket of a6113bd7 is attached and restored without its cluster', async 
   for (const topic of ['archive', 'events']) assert.deepEqual(await read(client, topic), EVENTS);
 });
 
-for (const commit of ['b27b31ee', 'ec63572a', 'ef652a76', '27687cb0', 'e35df83c8', 'b6e24e7b3', '055e6e255']) {
+for (const commit of releasesSince('b27b31ee')) {
   test(`tiered records, schemas and the incremental backup of ${commit} are read`, async (context) => {
     await checkContents((await openFeatures(context, commit)).client);
     const { client, brokers, root } = await openFeatures(context, commit, { isEmpty: true });

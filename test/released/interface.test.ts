@@ -1,33 +1,15 @@
-/** The public interface of a released version still works: nothing is removed or restricted. */
+/** Nothing in the interface snapshot has been removed or restricted. README.md says how to record a deliberate break. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { before, test } from 'node:test';
-import { describeInterface, type ReleasedInterface } from './capture-interface.ts';
-import { releasedInterface } from './released-commands.ts';
+import { describeInterface, type PublicInterface, SNAPSHOT_FILE } from './capture-interface.ts';
 
-const RELEASES = [
-  '786f72c',
-  '78167f8',
-  'a6113bd7',
-  '2df36557',
-  'b27b31ee',
-  'ec63572a',
-  'ef652a76',
-  '27687cb0',
-  'e35df83c8',
-  'b6e24e7b3',
-  '055e6e255',
-];
-let current: ReleasedInterface;
+const released: PublicInterface = JSON.parse(readFileSync(SNAPSHOT_FILE, 'utf8'));
+let current: PublicInterface;
 
 before(async () => {
   current = await describeInterface();
 });
-
-function testReleases(title: string, check: (released: ReleasedInterface) => void): void {
-  for (const commit of RELEASES) {
-    test(`${commit}: ${title}`, () => check(releasedInterface(commit)));
-  }
-}
 
 function missing(expected: readonly string[], actual: readonly string[]): string[] {
   return expected.filter((each) => !actual.includes(each));
@@ -39,7 +21,7 @@ function parseFlags(flags: string): { names: string[]; value: string } {
   return { names: flags.match(/(?<![\w-])-{1,2}[\w-]+/g) ?? [], value };
 }
 
-testReleases('every command still exists with its aliases, arguments and options', (released) => {
+test('every command still exists with its aliases, arguments and options', () => {
   assert.ok(Object.keys(released.commands).length > 40);
   for (const [path, command] of Object.entries(released.commands)) {
     const now = current.commands[path];
@@ -61,7 +43,7 @@ testReleases('every command still exists with its aliases, arguments and options
   }
 });
 
-testReleases('every option still accepts its values', (released) => {
+test('every option still accepts its values', () => {
   for (const [path, options] of Object.entries(released.choices)) {
     for (const [name, values] of Object.entries(options)) {
       const now = current.choices[path]?.[name];
@@ -87,7 +69,7 @@ function checkShape(now: unknown, then: unknown, path: string): void {
   }
 }
 
-testReleases('every field of the JSON output still exists with its type', (released) => {
+test('every field of the JSON output still exists with its type', () => {
   for (const [command, { kind, shape }] of Object.entries(released.jsonOutput)) {
     const now = current.jsonOutput[command];
     assert.ok(now !== undefined, `${command} --json is gone`);
@@ -96,19 +78,19 @@ testReleases('every field of the JSON output still exists with its type', (relea
   }
 });
 
-testReleases('every option of brokers and topics still exists', (released) => {
+test('every option of brokers and topics still exists', () => {
   assert.deepEqual(missing(released.brokerOptions, current.brokerOptions), []);
   assert.deepEqual(missing(released.topicOptions, current.topicOptions), []);
 });
 
-testReleases('every version of every API is still supported', (released) => {
+test('every version of every API is still supported', () => {
   for (const [key, [from, to]] of Object.entries(released.apis)) {
     const now = current.apis[key];
     assert.ok(now !== undefined && now[0] <= from && now[1] >= to, `API ${key}: ${from}-${to}, now ${now}`);
   }
 });
 
-testReleases('every export still exists', (released) => {
+test('every export still exists', () => {
   for (const [entry, names] of Object.entries(released.exports)) {
     assert.deepEqual(missing(names, current.exports[entry] ?? []), [], entry);
   }

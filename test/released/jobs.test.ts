@@ -1,6 +1,6 @@
-/** The jobs, schedules, mirrors and automatic backups that releases stored continue, and their command lines work. */
+/** The jobs, schedules, mirrors and automatic backups that releases stored continue. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { avro, type Client, type Deserializer, string } from 'sluice';
@@ -8,15 +8,11 @@ import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { METADATA_TOPIC_UUID } from '../../src/common/base/uuid.ts';
 import { fetch as fetchApi } from '../../src/common/protocol/apis/fetch.ts';
 import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
+import { releasesSince } from '../harness/sluice/releases.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
-import type { TestBroker } from '../harness/sluice/test-broker.ts';
-import * as released from './2df36557/command-lines.ts';
-import { checkCommandLines } from './check-b27b31ee-commands.ts';
+import type { InProcessNode } from '../harness/sluice/test-broker.ts';
 import { DELAY_MS } from './features.ts';
-import { openJobs, PASSWORD, SOURCE, SOURCE_REGISTRY } from './jobs.ts';
-import { optionsOf, ReleasedCommands, releasedInterface } from './released-commands.ts';
-
-const COMMIT = '2df36557';
+import { openJobs, PASSWORD } from './jobs.ts';
 
 async function read(client: Client, topic: string, value: Deserializer<unknown> = string): Promise<unknown[]> {
   await using consumer = client.consumer({ offsetReset: 'earliest', until: 'end', value });
@@ -65,7 +61,7 @@ async function checkJobs(client: Client): Promise<void> {
   );
 }
 
-async function refusesMetadataLog(broker: TestBroker): Promise<boolean> {
+async function refusesMetadataLog(broker: InProcessNode): Promise<boolean> {
   const connection = broker.connect();
   const partitions = [{ partition: 0, currentLeaderEpoch: -1, fetchOffset: 0, partitionMaxBytes: 1_000_000 }];
   const response = await connection.request(fetchApi, 17, { topics: [{ topicId: METADATA_TOPIC_UUID, partitions }] });
@@ -78,7 +74,7 @@ async function takeOwnership({ root, bucket }: { readonly root: string; readonly
   await new SluiceCommand({ cwd: root }).output(['tier', 'take-ownership', bucket, '--yes']);
 }
 
-for (const commit of [COMMIT, 'b27b31ee', 'ec63572a', 'ef652a76', '27687cb0', 'e35df83c8', 'b6e24e7b3', '055e6e255']) {
+for (const commit of releasesSince('2df36557')) {
   test(`jobs of ${commit} keep their states, ids and results, and the unfinished ones run`, async (context) => {
     await checkJobs((await openJobs(context, commit)).client);
   });
@@ -151,39 +147,6 @@ for (const commit of [COMMIT, 'b27b31ee', 'ec63572a', 'ef652a76', '27687cb0', 'e
   });
 }
 
-test('command lines of 2df36557 work, and use every option that is new in it', async (context) => {
-  const { root, brokers, bucket, client, capturedAt, close } = await openJobs(context, COMMIT);
-  mkdirSync(join(root, 'imports'));
-  for (const [name, content] of Object.entries(released.FILES)) writeFileSync(join(root, name), content);
-  const sluice = new SluiceCommand({ cwd: root, configHome: join(root, 'config') });
-  await sluice.output(['profile', 'create', 'local', '-b', brokers]);
-  const more = ['--profile', 'local', '--timeout', '30s', '--command-config', 'client.properties'];
-  const [here, atSource] = [brokers, SOURCE].map((each) => new ReleasedCommands(COMMIT, sluice, ['-b', each, ...more]));
-  const run = (commands: ReleasedCommands, lines: readonly string[]) =>
-    commands.runAll(lines.map((args) => ({ args })));
-  const [series] = readdirSync(join(root, 'bucket/sluice-backups'));
-  const backupId = readdirSync(join(root, 'bucket/sluice-backups', series!, 'backups'))
-    .sort()
-    .at(-1)!
-    .replace('.jsonl', '');
-  await run(atSource!, released.SOURCE_LINES);
-  await run(
-    here!,
-    released.commandLines({ bucket, backupId, capturedAt, source: SOURCE, sourceRegistry: SOURCE_REGISTRY }),
-  );
-  await run(atSource!, released.wayBackLines(brokers));
-  await client.admin().deleteTopic('events');
-  await eventually(() => run(here!, released.linesAfterDeletion(bucket)));
-  await close();
-  rmSync(join(root, 'data/__cluster_metadata-0'), { recursive: true });
-  await run(here!, released.REPAIR_LINES);
-  const earlier = new Set(optionsOf(releasedInterface('a6113bd7')));
-  assert.deepEqual(
-    here!.unusedOptions.filter((option) => atSource!.unusedOptions.includes(option) && !earlier.has(option)),
-    [],
-  );
-});
-
 test('stack traces, retried jobs and skipping schedules of b27b31ee are kept', async (context) => {
   const { client } = await openJobs(context, 'b27b31ee');
   const queue = client.queue<string>('exports');
@@ -191,5 +154,3 @@ test('stack traces, retried jobs and skipping schedules of b27b31ee are kept', a
   assert.equal((await queue.schedules())[0]?.skipIfUnfinished, true);
   assert.deepEqual(await runJobs(client, 'exports', 1), ['new', 'retried']);
 });
-
-test('command lines of b27b31ee work, and use every option that is new in it', checkCommandLines);

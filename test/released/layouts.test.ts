@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { Client, string } from 'sluice';
 import { until } from '../../src/common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { releasesSince } from '../harness/sluice/releases.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { isFree, unusedConsecutivePorts } from '../harness/system/ports.ts';
@@ -15,18 +16,9 @@ import { restoreTree } from './file-tree.ts';
 import { LAYOUT_PORTS, NODE_IDS, startLayout, waitUntilHealthy } from './layouts.ts';
 
 const TIMEOUT_MS = 240_000;
-const CASES = [
-  '78167f8',
-  'a6113bd7',
-  '2df36557',
-  'b27b31ee',
-  'ec63572a',
-  'ef652a76',
-  '27687cb0',
-  'e35df83c8',
-  'b6e24e7b3',
-  '055e6e255',
-].flatMap((commit) => Object.entries(CAPTURES).map(([name, capture]) => ({ commit, name, ...capture })));
+const CASES = releasesSince('78167f8').flatMap((commit) =>
+  Object.entries(CAPTURES).map(([name, capture]) => ({ commit, name, ...capture })),
+);
 
 /** An upgrade keeps the addresses that the voters have stored. Another run of this test may use them for a moment. */
 async function capturedPort(): Promise<number> {

@@ -11,7 +11,7 @@ import { eventually, until } from '../../src/common/base/until.test-support.ts';
 import { nodeTransport, type Transport } from '../../src/common/network/transport.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { SimulatedEnsemble } from '../../src/server/zookeeper/ensemble.test-support.ts';
-import { startTestBroker, type TestBroker } from '../harness/sluice/test-broker.ts';
+import { type InProcessNode, startTestBroker } from '../harness/sluice/test-broker.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { describe } from './capture-data.ts';
 import { configOf, describeMetadata, ROOT } from './capture-zookeeper-cluster.ts';
@@ -59,7 +59,7 @@ async function producerIds(client: Client): Promise<number[]> {
 test('brokers continue the cluster that 786f72c had on ZooKeeper', async () => {
   const root = makeTemporaryDirectory('sluice-released');
   const ensemble = startEnsemble();
-  const brokers: TestBroker[] = [];
+  const brokers: InProcessNode[] = [];
   const start = async (id: number): Promise<string> => {
     const config = { ...configOf(id, root), 'zookeeper.connect': `${ensemble.connect}${ROOT}` };
     const broker = await startTestBroker({ config, transport: transportTo(ensemble, `broker-${id}`) });

@@ -62,9 +62,6 @@ export interface InProcessNode extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** @deprecated Only for `test/released/`, whose files never change. Use `InProcessNode`. */
-export type TestBroker = InProcessNode;
-
 /** Many tests write records with old timestamps. The first retention check, after 30 seconds, would delete them. */
 const KEEP_OLD_RECORDS = { 'log.retention.ms': '-1' } as const;
 
