@@ -26,8 +26,7 @@ export interface EmbeddedBroker extends TestCluster, Pick<TestBroker, 'stop' | '
 export async function startBroker(options: EmbeddedBrokerOptions = {}): Promise<EmbeddedBroker> {
   checkBrokerOptions(options);
   const running = await RunningCluster.start(options);
-  // For backward compatibility, `records` includes aborted records and those of open transactions.
-  const cluster = testCluster(running, 'read_uncommitted');
+  const cluster = testCluster(running);
   const { address, directory: dataDir, httpUrl } = running.brokers[0]!;
   const { stop, kill, start } = cluster.brokers[0]!;
   return { ...cluster, ...address, dataDir, ...(httpUrl !== undefined && { httpUrl }), stop, kill, start };

@@ -12,10 +12,7 @@ import { checkAvailable, whyUnavailable } from './stopped-brokers.ts';
 import { DEFAULT_WAIT_MS, until } from './until.ts';
 
 export interface ReadOptions<K, V> {
-  /**
-   * The isolation level. Defaults to `read_committed`, so aborted records cannot make a test pass. The exception is
-   * `records` on a `startBroker` broker, which defaults to `read_uncommitted`.
-   */
+  /** The isolation level. Defaults to `read_committed`, so aborted records cannot make a test pass. */
   readonly isolation?: Isolation;
   readonly key?: Deserializer<K>;
   readonly value?: Deserializer<V>;
@@ -36,12 +33,11 @@ export async function readRecords<K = string, V = string>(
   running: RunningCluster,
   topic: string,
   options: ReadOptions<K, V> = {},
-  defaultIsolation: Isolation = 'read_committed',
 ): Promise<ReceivedRecord<K, V>[]> {
   checked('topic', topic, text);
   checked('deserializers', options, knownOptions<ReadOptions<K, V>>(READ_CHECKS));
   await checkAvailable(running, { topic });
-  return read(running, topic, options, { isolation: options.isolation ?? defaultIsolation });
+  return read(running, topic, options, { isolation: options.isolation ?? 'read_committed' });
 }
 
 async function read<K, V>(

@@ -2,7 +2,6 @@
 
 import { anObject, checked } from '../client/base/arguments.ts';
 import type { Content } from '../client/base/serializers.ts';
-import type { Isolation } from '../client/cluster/list-offsets.ts';
 import type { ReceivedRecord } from '../client/consumer/delivery/received-record.ts';
 import type { Client, ClientOptions } from '../client/public/client.ts';
 import type { QueueDescription } from '../client/queue/admin/queues.ts';
@@ -131,7 +130,7 @@ export async function startCluster(options: TestClusterOptions = {}): Promise<Te
 }
 
 /** A plain object, so that programs can destructure it. @internal */
-export function testCluster(running: RunningCluster, isolationOfRecords?: Isolation): TestCluster {
+export function testCluster(running: RunningCluster): TestCluster {
   const brokers = running.brokers.map((node) => testBroker(running, node));
   const { schemaRegistryUrl } = running;
   const close = (): Promise<void> => running.close();
@@ -150,7 +149,7 @@ export function testCluster(running: RunningCluster, isolationOfRecords?: Isolat
 
     produce: (topic, records, serializers) => produce(running, topic, records, serializers),
     // An implementation cannot repeat the two signatures of the interface.
-    records: ((topic, options) => readRecords(running, topic, options, isolationOfRecords)) as TestCluster['records'],
+    records: ((topic, options) => readRecords(running, topic, options)) as TestCluster['records'],
     waitForRecords: (topic, options) => waitForRecords(running, topic, options),
     waitForGroup: (id, options) => waitForGroup(running, id, options),
     waitForQueue: (name, options) => waitForQueue(running, name, options),

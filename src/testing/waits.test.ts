@@ -173,11 +173,8 @@ test('cluster methods that depend on a stopped broker fail with an error that na
   await two.produce('split', [{ partition: 0, value: 'lamp' }]);
 });
 
-test('records() omits aborted records by default with startCluster but not with startBroker, and honors isolation', async () => {
-  for (const [start, count] of [
-    [startCluster, 0],
-    [startBroker, 1],
-  ] as const) {
+test('records() omits aborted records by default, and honors isolation', async () => {
+  for (const start of [startCluster, startBroker]) {
     await using cluster = await start({ topics: ['orders'] });
     const aborted = cluster
       .client()
@@ -187,7 +184,7 @@ test('records() omits aborted records by default with startCluster but not with 
         throw new Error('undone');
       });
     await assert.rejects(aborted, /undone/);
-    assert.equal((await cluster.records('orders')).length, count);
+    assert.equal((await cluster.records('orders')).length, 0);
     assert.equal((await cluster.records('orders', { isolation: 'read_uncommitted' })).length, 1);
     assert.equal((await cluster.records('orders', { isolation: 'read_committed' })).length, 0);
   }
