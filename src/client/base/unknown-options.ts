@@ -1,7 +1,4 @@
-/**
- * Reports options that a method does not know. Earlier releases ignored them, so they only cause a warning. The exception is a
- * request for a dry run, because ignoring it makes the very change that the caller wanted to avoid.
- */
+/** Rejects options that a method does not know, and requests for a dry run that it cannot honor. */
 import { isObject } from '../../common/base/collections/values.ts';
 import type { SluiceError } from '../../common/base/errors.ts';
 import { type Check, fields, unknownOption } from './arguments.ts';
@@ -9,22 +6,15 @@ import { invalidOption } from './errors.ts';
 
 export const DRY_RUN_OPTIONS = ['validateOnly', 'dryRun'] as const;
 
-/** A script often takes the option from an environment variable. */
-const YES = /^\s*(1|on|true|yes)\s*$/i;
-
-/** Each warning is emitted once, because the application may make the same call many times. */
-const warned = new Set<string>();
-const MAX_WARNINGS = 100;
-
-/** Validates the options of a call, and warns about unknown ones. */
+/** Validates the options of a call. The check throws INVALID_OPTION for an unknown one. */
 export function knownOptions<T>(checks: { readonly [Name in keyof T]-?: Check }): Check {
-  return withWarnings(fields<Record<string, unknown>>({}, checks));
+  return onlyKnown(fields<Record<string, unknown>>({}, checks));
 }
 
-/** Makes a `fields` check warn about other fields. */
-export function withWarnings(check: Check): Check {
+/** Makes a `fields` check throw INVALID_OPTION for other fields. */
+export function onlyKnown(check: Check): Check {
   return (value, name) => {
-    warnOfUnknownOptions(value, check);
+    rejectUnknownOptions(value, check);
     return check(value, name);
   };
 }
@@ -36,46 +26,49 @@ interface Exceptions {
   readonly settings?: readonly string[];
 }
 
-/** Looks at an object or a list of them, and at the nested objects that `check` describes. Never prints a value. */
-export function warnOfUnknownOptions(value: unknown, check: Check, exceptions?: Exceptions): void {
+/**
+ * Looks at an object or a list of them, and at the nested objects that `check` describes. Never prints a value. A `close`
+ * method calls this last, so that a typo cannot leave records unflushed or keep the process alive.
+ */
+export function rejectUnknownOptions(value: unknown, check: Check, exceptions?: Exceptions): void {
   const { members } = check;
   if (members === undefined) return;
   for (const each of Array.isArray(value) ? value : [value]) {
     // A job or a Request can be passed for its signal.
     if (!isObject(each) || ('signal' in each && !Object.hasOwn(each, 'signal'))) continue;
     for (const option of Object.keys(each)) {
-      if (Object.hasOwn(members, option)) warnOfUnknownOptions(each[option], members[option]!);
+      if (Object.hasOwn(members, option)) rejectUnknownOptions(each[option], members[option]!);
       else if (hasEffect(option, each[option]) && !exceptions?.returned?.includes(option))
-        warnOnce(option, Object.keys(members), exceptions?.settings?.includes(option));
+        throw exceptions?.settings?.includes(option)
+          ? invalidOption(`unknown option ${option}`, 'Pass it in the last argument.')
+          : unknownOption(option, Object.keys(members));
     }
   }
 }
 
 function hasEffect(option: string, value: unknown): boolean {
-  return value !== undefined && !(value === false && DRY_RUN_OPTIONS.some((each) => each === option));
+  return DRY_RUN_OPTIONS.some((each) => each === option) ? isRequested(value) : value !== undefined;
 }
 
-function warnOnce(option: string, known: readonly string[], isSetting = false): void {
-  const key = `${option} ${known}`;
-  if (warned.has(key) || warned.size >= MAX_WARNINGS) return;
-  warned.add(key);
-  const remedy = isSetting ? 'Pass it in the last argument.' : unknownOption(option, known).remedy;
-  process.emitWarning(`ignoring unknown option ${option}. ${remedy}`, 'SluiceWarning');
+function isRequested(dryRun: unknown): boolean {
+  return dryRun !== undefined && dryRun !== false;
 }
 
 /** The option with which an argument, or an element of it, asks for a dry run. */
 export function dryRunOption(value: unknown): string | undefined {
-  const list: readonly unknown[] = Array.isArray(value) ? value : [value];
-  return DRY_RUN_OPTIONS.find((option) => list.some((each) => isObject(each) && meansYes(each[option])));
+  if (Array.isArray(value)) return value.map(requestedBy).find(Boolean);
+  return requestedBy(value);
 }
 
-export function meansYes(value: unknown): boolean {
-  return value === true || value === 1 || (typeof value === 'string' && YES.test(value));
+/** Runs for every record that is sent, so it allocates nothing. */
+function requestedBy(value: unknown): string | undefined {
+  if (!isObject(value)) return undefined;
+  return isRequested(value.validateOnly) ? 'validateOnly' : isRequested(value.dryRun) ? 'dryRun' : undefined;
 }
 
-/** For a method that offers no dry run. */
-export function rejectDryRun(method: string, options: unknown): void {
-  const option = dryRunOption(options);
+/** For an argument of a method that offers no dry run. */
+export function rejectDryRun(method: string, argument: unknown): void {
+  const option = dryRunOption(argument);
   if (option !== undefined) throw unsupportedDryRun(method, option);
 }
 

@@ -3,11 +3,11 @@
  * A connection is opened when it is first needed.
  */
 
-import { anObject, atLeast, checked, optional, text } from '../base/arguments.ts';
+import { anObject, atLeast, checked, fields, optional, text } from '../base/arguments.ts';
 import type { ClusterOptions } from '../base/options.ts';
 import { buffer, type Content, type Deserializer, type Serializer, unchanged } from '../base/serializers.ts';
 import { type Closable, lazyClosable, Shutdown } from '../base/shutdown.ts';
-import { knownOptions } from '../base/unknown-options.ts';
+import { rejectUnknownOptions } from '../base/unknown-options.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { dependenciesFor } from '../cluster/dependencies.ts';
 import type { ConsumerOptions } from '../consumer/consumer-options.ts';
@@ -39,7 +39,7 @@ export interface ClientCloseOptions {
   readonly timeoutMs?: number;
 }
 
-const closeOptions = optional(knownOptions<ClientCloseOptions>({ timeoutMs: atLeast(0) }));
+const closeOptions = optional(fields<ClientCloseOptions>({}, { timeoutMs: atLeast(0) }));
 
 /** Consumer options without deserializers. */
 interface PlainConsumerOptions extends ConsumerOptions {
@@ -201,6 +201,7 @@ export class Client implements AsyncDisposable {
    */
   async close(options?: ClientCloseOptions): Promise<void> {
     await this.#shutdown.close(checked('options', options, closeOptions)?.timeoutMs ?? undefined);
+    rejectUnknownOptions(options, closeOptions);
   }
 
   /** Calls `close` at the end of `await using`. */

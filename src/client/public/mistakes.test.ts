@@ -30,15 +30,18 @@ test('queue calls fail with CLIENT_CLOSED, whether the queue was created before 
   }
 });
 
-test('close() warns about an unknown option on producers, consumers, queues and the client', async (t) => {
-  const warn = t.mock.method(process, 'emitWarning', () => undefined);
+test('close() with an unknown option closes a producer, consumer, queue or client, and then rejects', async () => {
   const client = connect();
-  await client.producer().close({ timeOutMs: 5 } as never);
-  await client.consumer().close({ timeoutMS: 5 } as never);
-  await client.queue('mails').close({ force: true } as never);
-  await client.close({ timeout: 5 } as never);
-  assert.equal(warn.mock.callCount(), 4);
-  assert.match(String(warn.mock.calls[3]!.arguments[0]), /ignoring unknown option timeout.*timeoutMs/);
+  const [producer, consumer, queue] = [client.producer(), client.consumer(), client.queue('mails')];
+  const unknown = { code: 'INVALID_OPTION', message: /^unknown option/ };
+  await assert.rejects(producer.close({ timeOutMs: 5 } as never), unknown);
+  await assert.rejects(producer.send({ topic: 'orders', value: 'a' }), { code: /CLOSED/ });
+  await assert.rejects(consumer.close({ timeoutMS: 5 } as never), unknown);
+  assert.equal(consumer.health().state, 'closed');
+  await assert.rejects(queue.close({ force: true } as never), unknown);
+  assert.equal(queue.health().state, 'closed');
+  await assert.rejects(client.close({ timeout: 5 } as never), { ...unknown, remedy: /timeoutMs/ });
+  await assert.rejects(client.queue('other').add(1), { code: 'CLIENT_CLOSED' });
 });
 
 test('passing a schema as a serializer suggests json(Schema)', async () => {

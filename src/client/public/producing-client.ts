@@ -1,16 +1,16 @@
 /** A client that has only producers. It has the same options and behaviour as `Client`. */
 
-import { anObject, atLeast, checked, optional } from '../base/arguments.ts';
+import { anObject, atLeast, checked, fields, optional } from '../base/arguments.ts';
 import { unchanged } from '../base/serializers.ts';
 import { type Closable, Shutdown } from '../base/shutdown.ts';
-import { knownOptions } from '../base/unknown-options.ts';
+import { rejectUnknownOptions } from '../base/unknown-options.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { type ClientProducerOptions, closableProducer, Producer } from '../typed/producer.ts';
 import type { Client, ClientCloseOptions, ClientOptions } from './client.ts';
 import { connectionWarning } from './connection-warning.ts';
 import { type ConnectOptions, checkStartup } from './startup-check.ts';
 
-const closeOptions = optional(knownOptions<ClientCloseOptions>({ timeoutMs: atLeast(0) }));
+const closeOptions = optional(fields<ClientCloseOptions>({}, { timeoutMs: atLeast(0) }));
 
 export class ProducingClient implements AsyncDisposable {
   readonly #cluster: Cluster;
@@ -59,6 +59,7 @@ export class ProducingClient implements AsyncDisposable {
    */
   async close(options?: ClientCloseOptions): Promise<void> {
     await this.#shutdown.close(checked('options', options, closeOptions)?.timeoutMs ?? undefined);
+    rejectUnknownOptions(options, closeOptions);
   }
 
   /** Calls `close` at the end of `await using`. */

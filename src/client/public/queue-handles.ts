@@ -7,11 +7,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
-import { atLeast, checked, optional } from '../base/arguments.ts';
+import { atLeast, checked, fields, optional } from '../base/arguments.ts';
 import { clientClosed, queueClosed } from '../base/errors.ts';
 import { type Health, stuckAfterMsOf, toHealth } from '../base/health.ts';
 import { json } from '../base/serializers.ts';
-import { knownOptions, rejectDryRun } from '../base/unknown-options.ts';
+import { rejectDryRun, rejectUnknownOptions } from '../base/unknown-options.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { JobQueue } from '../queue/job-queue.ts';
 import type { Queue, QueueCloseOptions, QueueOptions } from '../queue/queue.ts';
@@ -36,7 +36,7 @@ interface Shared {
 /** Above these limits, the least recently used idle queue is closed. It is reopened on its next call. */
 const MAX_SHARED = 1000;
 const MAX_SHARED_WITH_NAME = 16;
-const closeOptions = optional(knownOptions<QueueCloseOptions>({ timeoutMs: atLeast(0) }));
+const closeOptions = optional(fields<QueueCloseOptions>({}, { timeoutMs: atLeast(0) }));
 
 export class QueueHandles {
   readonly #cluster: Cluster;
@@ -89,6 +89,16 @@ export class QueueHandles {
       });
     };
 
+    /** For a method that changes something and takes no options. */
+    const change = async <T>(
+      method: string,
+      unsupported: unknown,
+      run: (queue: JobQueue<unknown>) => Promise<T>,
+    ): Promise<T> => {
+      rejectDryRun(method, unsupported);
+      return call(run);
+    };
+
     const close = async (settings?: QueueCloseOptions): Promise<void> => {
       const { clock } = this.#cluster.dependencies;
       const endMs = clock.monotonicMs() + (checked('options', settings, closeOptions)?.timeoutMs ?? Infinity);
@@ -128,14 +138,8 @@ export class QueueHandles {
         return inner.process(handler, settings);
       },
       get: (id) => call((inner) => inner.get(id)),
-      cancel: async (id, unsupported?: unknown) => {
-        rejectDryRun('cancel', unsupported);
-        return call((inner) => inner.cancel(id));
-      },
-      retry: async (id, unsupported?: unknown) => {
-        rejectDryRun('retry', unsupported);
-        return call((inner) => inner.retry(id));
-      },
+      cancel: (id, unsupported?: unknown) => change('cancel', unsupported, (inner) => inner.cancel(id)),
+      retry: (id, unsupported?: unknown) => change('retry', unsupported, (inner) => inner.retry(id)),
       counts: () => call((inner) => inner.counts()),
       list: (settings) => call((inner) => inner.list(settings)),
       result: (id, settings) => call((inner) => inner.result(id, settings), { onlyWaits: true }),
@@ -143,12 +147,16 @@ export class QueueHandles {
         const declaration = [snapshots.options(when), snapshots.value(value), snapshots.options(settings)] as const;
         return call((inner) => inner.schedule(schedule, ...declaration));
       },
-      unschedule: (schedule) => call((inner) => inner.unschedule(schedule)),
+      unschedule: (schedule, unsupported?: unknown) =>
+        change('unschedule', unsupported, (inner) => inner.unschedule(schedule)),
       schedules: () => call((inner) => inner.schedules()),
-      pause: () => call((inner) => inner.pause()),
-      resume: () => call((inner) => inner.resume()),
+      pause: (unsupported?: unknown) => change('pause', unsupported, (inner) => inner.pause()),
+      resume: (unsupported?: unknown) => change('resume', unsupported, (inner) => inner.resume()),
       health: (settings) => health(stuckAfterMsOf(settings)),
-      close,
+      close: async (settings) => {
+        await close(settings);
+        rejectUnknownOptions(settings, closeOptions);
+      },
       [Symbol.asyncDispose]: () => close(),
     };
     return queue as Queue<V, R>;

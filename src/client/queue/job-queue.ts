@@ -6,7 +6,7 @@ import { SluiceError } from '../../common/base/errors.ts';
 import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import { unlessAborted } from '../base/abort.ts';
-import { abortSignal, anObject, atLeast, checked, checkOptions, iterable, optional } from '../base/arguments.ts';
+import { abortSignal, anObject, atLeast, checked, checkOptions, iterable } from '../base/arguments.ts';
 import { describeError } from '../base/describe-error.ts';
 import { describeFailure } from '../base/describe-failure.ts';
 import { clientClosed, queueClosed } from '../base/errors.ts';
@@ -14,7 +14,6 @@ import { type Finding, type Health, toHealth } from '../base/health.ts';
 import { json, type Serde, string } from '../base/serializers.ts';
 import { type Closable, Shutdown } from '../base/shutdown.ts';
 import { type ClusterReset, clusterResets } from '../base/test-channels.ts';
-import { knownOptions } from '../base/unknown-options.ts';
 import { withJson } from '../base/with-json.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { snapshotSerializer } from '../schemas/snapshots.ts';
@@ -47,8 +46,6 @@ import { checkProcessOptions, checkQueueOptions } from './queue-options.ts';
 import { QueueSetup } from './queue-setup.ts';
 import { checkTimes, DeclaredSchedules, listSchedules, putSchedule, removeSchedule } from './schedules.ts';
 import { Worker } from './worker.ts';
-
-const closeOptions = optional(knownOptions<QueueCloseOptions>({ timeoutMs: atLeast(0) }));
 
 type Needs = Pick<JobRecord<unknown>, 'delayOption' | 'queueOption'>;
 
@@ -448,14 +445,13 @@ export class JobQueue<V, R = unknown> {
   }
 
   async close(options?: QueueCloseOptions): Promise<void> {
-    const timeoutMs = checked('options', options, closeOptions)?.timeoutMs ?? undefined;
     const { clock } = this.#cluster.dependencies;
     this.#shutdown ??= new Shutdown(clock, {
       log: this.#cluster.log,
       parts: () => [this.closable],
       addsLastSteps: true,
     });
-    await this.#shutdown.close(timeoutMs);
+    await this.#shutdown.close(options?.timeoutMs ?? undefined);
   }
 
   #closedError(): SluiceError {

@@ -32,7 +32,7 @@ import {
 } from '../../common/records/job-headers.ts';
 import { anObject, type Check, checked, checkOptions, either, fields, flag, must, text } from '../base/arguments.ts';
 import { invalidOption } from '../base/errors.ts';
-import { withWarnings } from '../base/unknown-options.ts';
+import { onlyKnown } from '../base/unknown-options.ts';
 import type { ProducerRecord } from '../producer/producer-record.ts';
 import { between } from '../share/limits.ts';
 import { completeBackoff } from './backoff.ts';
@@ -80,7 +80,7 @@ const JOB_OPTIONS = {
   backoff: either(
     'up to a day in milliseconds, or an object with delayMs',
     backoff,
-    withWarnings(fields<Backoff>({ delayMs: backoff }, { multiplier, maxDelayMs: backoff })),
+    onlyKnown(fields<Backoff>({ delayMs: backoff }, { multiplier, maxDelayMs: backoff })),
   ),
   headers: must(
     'an object or a list',

@@ -20,7 +20,7 @@ import {
 } from '../base/arguments.ts';
 import { invalidOption } from '../base/errors.ts';
 import { notASchema, type Serde } from '../base/serializers.ts';
-import { withWarnings } from '../base/unknown-options.ts';
+import { onlyKnown } from '../base/unknown-options.ts';
 import { between, MAX_RECORDS } from '../share/limits.ts';
 import { completeBackoff } from './backoff.ts';
 import type { Backoff, ProcessOptions, QueueOptions, RateLimit } from './queue.ts';
@@ -62,9 +62,7 @@ export function checkQueueOptions(options: QueueOptions<unknown>): void {
     backoff: either(
       'milliseconds, or an object with delayMs',
       wholeNumber(0),
-      withWarnings(
-        fields<Backoff>({ delayMs: wholeNumber(0) }, { multiplier: atLeast(1), maxDelayMs: wholeNumber(0) }),
-      ),
+      onlyKnown(fields<Backoff>({ delayMs: wholeNumber(0) }, { multiplier: atLeast(1), maxDelayMs: wholeNumber(0) })),
     ),
     lockMs: wholeNumber(1),
     order: oneOf('none', 'key'),

@@ -21,7 +21,7 @@ import {
 import { type Health, type HealthOptions, stuckAfterMsOf } from '../base/health.ts';
 import { type Deserializer, deserializer } from '../base/serializers.ts';
 import { type Closable, Shutdown } from '../base/shutdown.ts';
-import { knownOptions } from '../base/unknown-options.ts';
+import { rejectDryRun, rejectUnknownOptions } from '../base/unknown-options.ts';
 import { withJson } from '../base/with-json.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { CommitPoint } from '../cluster/committed-offsets.ts';
@@ -58,7 +58,7 @@ const commitPoint = fields<CommitPoint>(
   { leaderEpoch: wholeNumber(-1), metadata: text },
 );
 const commitPoints = optional(listOf(commitPoint));
-const closeOptions = optional(knownOptions<CloseOptions>({ leave: flag, timeoutMs: wholeNumber(0) }));
+const closeOptions = optional(fields<CloseOptions>({}, { leave: flag, timeoutMs: wholeNumber(0) }));
 
 /** Checks an argument whose default is all assigned partitions. */
 function checkedPartitions(partitions: readonly TopicPartition[] | undefined): readonly TopicPartition[] | undefined {
@@ -276,7 +276,9 @@ export class Consumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>, Asyn
    * the broker's error on failure, but retries briefly during a cooperative rebalance. Call it before `close`, which gives up the
    * partitions.
    */
-  async commit(points?: readonly CommitPoint[]): Promise<void> {
+  commit(points?: readonly CommitPoint[]): Promise<void>;
+  async commit(points?: readonly CommitPoint[], unsupported?: unknown): Promise<void> {
+    for (const argument of [points, unsupported]) rejectDryRun('commit', argument);
     checked('points', points, commitPoints);
     await this.#consumer.commit(
       points?.map((each, index) => ({ ...each, offset: toPosition(`points[${index}].offset`, each.offset) })),
@@ -304,6 +306,7 @@ export class Consumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>, Asyn
     const { leave, timeoutMs } = checked('options', options, closeOptions) ?? {};
     this.#leaves ??= leave ?? undefined;
     await this.#shutdown.close(timeoutMs ?? undefined);
+    rejectUnknownOptions(options, closeOptions);
   }
 
   readonly #closable: Closable = {

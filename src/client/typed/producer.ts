@@ -15,12 +15,13 @@ import {
   checked,
   checkOptions,
   either,
+  fields,
   iterable,
   optional,
 } from '../base/arguments.ts';
 import { type Serializer, serialized, serializer } from '../base/serializers.ts';
 import { type Closable, HANDLER_TIMEOUT_MS, Shutdown } from '../base/shutdown.ts';
-import { dryRunOption, knownOptions, rejectDryRun, unsupportedDryRun } from '../base/unknown-options.ts';
+import { knownOptions, rejectDryRun, rejectUnknownOptions } from '../base/unknown-options.ts';
 import { withJson } from '../base/with-json.ts';
 import { type CallingHandler, callingHandler } from '../cluster/calling-handler.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -160,10 +161,10 @@ export class Producer<K, V> implements AsyncDisposable {
    * written.
    */
   send(record: OutgoingRecord<K, V>, settings?: SendSettings): Promise<Receipt> {
-    const dryRun = settings && dryRunOption(settings);
-    if (dryRun) return Promise.reject(unsupportedDryRun('send', dryRun));
-    const call = abortable(settings);
+    let call: AbortableSend | undefined;
     const sent = new Promise<Receipt>((resolve, reject) => {
+      rejectDryRun('send', settings);
+      call = abortable(settings);
       const onDelivery = (error: SluiceError | undefined, receipt: InnerReceipt | undefined): void => {
         if (receipt === undefined) reject(error);
         else resolve(toReceipt(receipt));
@@ -373,6 +374,7 @@ export class Producer<K, V> implements AsyncDisposable {
     const part = { ...this.#closable(), flush: undefined };
     this.#shutdown ??= new Shutdown(this.#cluster.dependencies.clock, { log: this.#cluster.log, parts: () => [part] });
     await this.#shutdown.close(timeoutMs);
+    rejectUnknownOptions(options, closeOptions);
   }
 
   #closable(): ReturnType<typeof closableProducer> {
@@ -454,7 +456,7 @@ export class Producer<K, V> implements AsyncDisposable {
   }
 }
 
-const closeOptions = optional(knownOptions<ProducerCloseOptions>({ timeoutMs: atLeast(0) }));
+const closeOptions = optional(fields<ProducerCloseOptions>({}, { timeoutMs: atLeast(0) }));
 const sendSettings = optional(knownOptions<SendSettings>({ signal: abortSignal }));
 
 function abortable(settings: SendSettings | undefined): AbortableSend | undefined {
@@ -468,6 +470,7 @@ function checkedRecord<R extends OutgoingRecord<unknown, unknown>>(record: R): R
     checked('record', record, anObject, 'Use sendAll for a list of records.');
   }
   if (record.value === undefined && 'messages' in record) throw recordWithMessages();
+  rejectDryRun('a record', record);
   return record;
 }
 

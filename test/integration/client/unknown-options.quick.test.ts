@@ -1,6 +1,6 @@
 /** Unknown options, dry runs and `ifNotExists` in an application's calls. */
 import assert from 'node:assert/strict';
-import { after, before, type TestContext, test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { Admin } from '../../../src/client/public/admin/admin.ts';
 import { Client } from '../../../src/client/public/client.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/testing/embedded.ts';
@@ -15,51 +15,56 @@ before(async () => {
 });
 after(() => client.close().then(() => broker.close()));
 
-function watchWarnings(context: TestContext): string[] {
-  const warnings: string[] = [];
-  context.mock.method(process, 'emitWarning', (text) => void warnings.push(text));
-  return warnings;
-}
-
 const exists = async (name: string) => (await admin.describeTopics([name]))[0].ok;
 
-test('an unknown option causes one warning with the right name, and without its value', async (context) => {
-  const warnings = watchWarnings(context);
-  for (const name of ['a', 'b']) await admin.createTopic({ name, numPartitions: 6, configEntries: ['SECRET'] });
-  await admin.createTopic({ name: 'c', ifNotExists: true }, { timeout: undefined, validateonly: 'SECRET' });
-  await admin.alterQuotas([{ entity: { user: 'ada', clientID: 'SECRET' }, set: {} }], { validateOnly: true });
-  await admin.listTopics({ dryRun: true });
-  await client.producer().send({ topic: 'a', value: 'a', extra: 1 }, { abortSignal: 'SECRET' });
-  await client.queue('jobs', { backoff: { delayMs: 1, multipler: 2 } }).add(1);
-  assert.deepEqual(
-    warnings.map((each) => each.replace('ignoring unknown option ', '')),
+test('an unknown option is rejected with the right name, and without its value', async () => {
+  const consumer = client.consumer({ groupId: 'unknown', topics: ['a'] });
+  const entity = { user: 'ada', clientID: 'SECRET' };
+  for (const [call, remedy] of [
+    [() => admin.createTopic({ name: 'a', numPartitions: 6 }), 'Use partitions, or remove numPartitions.'],
+    [() => admin.createTopic({ name: 'a', configEntries: ['SECRET'] }), 'Use configs, or remove configEntries.'],
+    [() => admin.createTopic({ name: 'a', ifNotExists: true }), 'Pass it in the last argument.'],
+    [() => admin.createTopic({ name: 'a' }, { validateonly: 'SECRET' }), 'Use validateOnly, or remove validateonly.'],
+    [() => admin.alterQuotas([{ entity, set: {} }]), 'Use clientId, or remove clientID.'],
+    [() => admin.listTopics({ dryRun: true }), 'Use one of signal.'],
+    [() => client.connect({ timeout: 1 }), 'Use one of signal, timeoutMs.'],
     [
-      'numPartitions. Use partitions, or remove numPartitions.',
-      'configEntries. Use configs, or remove configEntries.',
-      'ifNotExists. Pass it in the last argument.',
-      'validateonly. Use validateOnly, or remove validateonly.',
-      'clientID. Use clientId, or remove clientID.',
-      'dryRun. Use one of signal.',
-      'abortSignal. Use signal, or remove abortSignal.',
-      'multipler. Use multiplier, or remove multipler.',
+      () => client.producer().send({ topic: 'a', value: 'a' }, { abortSignal: 'SECRET' }),
+      'Use signal, or remove abortSignal.',
     ],
-  );
+    [() => consumer.run(assert.fail, { deadletterTopic: 'SECRET' }), 'Use deadLetterTopic, or remove deadletterTopic.'],
+    [() => client.queue('a', { backoff: { delayMs: 1, multipler: 2 } }).add(1), 'Use multiplier, or remove multipler.'],
+    [() => broker.records('a', { isolaton: 'SECRET' }), 'Use isolation, or remove isolaton.'],
+  ]) {
+    await assert.rejects(call(), { code: 'INVALID_OPTION', message: /^unknown option (?!.*SECRET)/, remedy });
+  }
+  assert.equal(await exists('a'), false);
 });
 
-test('the results of other calls can be passed on without a warning', async (context) => {
-  const warnings = watchWarnings(context);
+test('close() flushes before it rejects an unknown option', async () => {
+  const producer = client.producer({ lingerMs: 10_000 });
+  producer.write({ topic: 'flushed', value: 'a' });
+  await assert.rejects(producer.close({ timeout: 0 }), { code: 'INVALID_OPTION' });
+  assert.equal((await broker.records('flushed')).length, 1);
+});
+
+test('results, extra fields of records, undefined options and a Request are accepted', async () => {
   const created = await admin.createTopic({ name: 'original' });
   await admin.createTopics([{ ...created, name: 'copy' }]);
   const configs = await admin.describeConfigs([{ type: 'topic', name: 'copy' }]);
   await admin.alterConfigs(configs.map((each) => ({ ...each, set: { 'retention.ms': '1000' } })));
   await admin.commitGroupOffsets('g', await admin.listOffsets([{ topic: 'copy', partition: 0, at: 'latest' }]));
-  await admin.groupLag('g', { partial: true });
-  await client.producer().send({ topic: 'copy', value: 'a' }, new Request('http://localhost'));
-  assert.deepEqual(warnings, []);
+  const described = await admin.describeTopics(['copy']);
+  await admin.createPartitions([created, ...described].map((each) => ({ ...each, count: 2 })));
+  await admin.describeConfigs((await admin.listTopics()).map((each) => ({ ...each, type: 'topic' })));
+  await admin.groupLag('g', { partial: true, timeout: undefined });
+  const letter = { partition: 0, offset: 0, reason: 'failed', deliveryCount: 5 };
+  await assert.rejects(admin.redriveDeadLetters({ group: 'none', records: [letter] }), /has no dead-letter topic/);
+  await client.producer().send({ topic: 'copy', value: 'a', extra: 1 }, new Request('http://localhost'));
 });
 
 test('every call that changes something honors a dry run or rejects it', async () => {
-  const exempt = /^(constructor|createQueue|list|describe|ongoing|offsetsFor|group|plan|verify)/;
+  const exempt = /^(constructor|list|describe|ongoing|offsetsFor|group|plan|verify)/;
   const methods = Object.getOwnPropertyNames(Admin.prototype).filter((name) => !exempt.test(name));
   const honored = { validateOnly: [], dryRun: [] };
   for (const option of ['validateOnly', 'dryRun']) {
@@ -75,27 +80,33 @@ test('every call that changes something honors a dry run or rejects it', async (
   });
 });
 
-test('a dry run changes nothing, wherever it is requested', async (context) => {
-  watchWarnings(context);
+test('a dry run changes nothing, wherever it is requested', async () => {
   const rejected = { code: 'INVALID_OPTION' };
   await admin.createTopic({ name: 'kept' });
   await assert.rejects(admin.deleteTopics(['kept'], { validateOnly: true }), rejected);
   await assert.rejects(admin.createTopics([{ name: 'new', validateOnly: true }]), { remedy: /as the last argument/ });
   await assert.rejects(admin.createQueue('new', { dryRun: true }), rejected);
-  await admin.createTopic({ name: 'new' }, { validateOnly: true, dryRun: true });
+  await assert.rejects(admin.createTopic({ name: 'new' }, { validateOnly: true, dryRun: true }), rejected);
+  await assert.rejects(admin.redriveDeadLetters({ group: 'new' }, { dryRun: true }), rejected);
+  await assert.rejects(client.producer().send({ topic: 'new', value: 'a', dryRun: true }), rejected);
+  const consumer = client.consumer({ groupId: 'dry' });
+  const point = { topic: 'kept', partition: 0, offset: 0 };
+  await assert.rejects(consumer.commit([point], { dryRun: true }), rejected);
+  await assert.rejects(consumer.commit([{ ...point, dryRun: true }]), rejected);
+  for (const method of ['pause', 'resume'])
+    await assert.rejects(client.queue('new')[method]({ dryRun: true }), rejected);
   await assert.rejects(client.producer().send({ topic: 'new', value: 'a' }, { dryRun: true }), rejected);
   await assert.rejects(client.producer().sendAll([{ topic: 'new', value: 'a' }], { dryRun: true }), rejected);
-  for (const method of ['cancel', 'retry'])
+  for (const method of ['cancel', 'retry', 'unschedule'])
     await assert.rejects(client.queue('new')[method]('id', { dryRun: true }), rejected);
   assert.deepEqual([await exists('kept'), await exists('new')], [true, false]);
   await admin.deleteTopic('kept', { validateOnly: false });
   assert.equal(await exists('kept'), false);
 });
 
-test('a dry run that is spelled as in an environment variable changes nothing, and false causes no warning', async (context) => {
-  const warnings = watchWarnings(context);
+test('every value but false and undefined counts as a request for a dry run', async () => {
   await admin.createTopic({ name: 'spelled' });
-  for (const yes of [1, '1', 'yes', 'On', 'TRUE', 'true\r']) {
+  for (const yes of [1, '1', 'y', 'false', '', 0, {}]) {
     for (const option of ['dryRun', 'validateOnly']) {
       await assert.rejects(admin.deleteTopics(['spelled'], { [option]: yes }), { code: 'INVALID_OPTION' });
       await assert.rejects(client.producer().send({ topic: 'unborn', value: 'a' }, { [option]: yes }));
@@ -105,7 +116,7 @@ test('a dry run that is spelled as in an environment variable changes nothing, a
   }
   assert.deepEqual([await exists('spelled'), await exists('unborn')], [true, false]);
   await admin.deleteTopics(['spelled'], { dryRun: false, validateOnly: undefined });
-  assert.deepEqual([await exists('spelled'), warnings], [false, []]);
+  assert.equal(await exists('spelled'), false);
 });
 
 test('ifNotExists returns an existing topic as it is, and hides no other error', async () => {

@@ -198,7 +198,9 @@ const deadLetterPosition = fields<DeadLetterPosition>(
   },
   {},
 );
+/** They often come from `listDeadLetters`, so their other fields are not unknown options. */
+const deadLetterPositions: Check = (value, name) => listOf(deadLetterPosition)(value, name);
 export const redriveRequest = fields<RedriveRequest>(
   { group: text },
-  { topic: text, from: text, records: listOf(deadLetterPosition), signal: abortSignal, onProgress: callback },
+  { topic: text, from: text, records: deadLetterPositions, signal: abortSignal, onProgress: callback },
 );

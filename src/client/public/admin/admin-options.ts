@@ -1,12 +1,6 @@
-/** Finds unknown options in an application's admin calls. */
+/** Rejects unknown options in an application's admin calls. */
 import { anything, type Check } from '../../base/arguments.ts';
-import {
-  DRY_RUN_OPTIONS,
-  dryRunOption,
-  meansYes,
-  unsupportedDryRun,
-  warnOfUnknownOptions,
-} from '../../base/unknown-options.ts';
+import { DRY_RUN_OPTIONS, dryRunOption, rejectUnknownOptions, unsupportedDryRun } from '../../base/unknown-options.ts';
 import type { Admin } from './admin.ts';
 import * as check from './admin-arguments.ts';
 import { cutoverSettings, mirrorChange, newMirror, verifySettings } from './mirror-arguments.ts';
@@ -70,7 +64,7 @@ const SIGNATURES: Readonly<Record<keyof Admin, Signature>> = {
   deleteUsers: changes(check.users, call),
   describeTieredStorage: reads(check.logDirectorySettings.check),
   // It rejects every unknown option itself.
-  createQueue: { isChange: false, checks: [data] },
+  createQueue: changes(data, data),
   describeQueue: reads(data, call),
   listDeadLetters: reads(data, check.listDeadLettersSettings.check),
   resetShareGroupOffsets: changes(data, data, call),
@@ -93,25 +87,29 @@ const SIGNATURES: Readonly<Record<keyof Admin, Signature>> = {
 /** The fields of results that an application may pass to another call, by subject. */
 const RETURNED_FIELDS = Object.values({
   outcomes: ['ok', 'error'],
-  topics: ['id', 'internal'],
+  topics: ['id', 'internal', 'partitions', 'replicationFactor'],
   configs: ['entries'],
   quotas: ['quotas'],
   users: ['iterations'],
   tokens: ['hmac', 'requester', 'issued', 'expires', 'maxTime'],
 }).flat();
 
-/** Warns about unknown options. Returns the error to reject with if the call would ignore a request for a dry run. */
-export function checkAdminOptions(method: keyof Admin, values: readonly unknown[]): Error | undefined {
+/** Throws INVALID_OPTION for an unknown option, or for a request for a dry run that the call would ignore. */
+export function checkAdminOptions(method: keyof Admin, values: readonly unknown[]): void {
   const { isChange, checks } = SIGNATURES[method];
   const last = checks.length - 1;
   const settings = Object.keys(checks[last]!.members ?? {});
   const supported = DRY_RUN_OPTIONS.find((option) => settings.includes(option));
-  // The method itself rejects a value that is not a boolean.
-  const isDryRun = supported !== undefined && meansYes(Object(values[last])[supported]);
-  // `map` passes its array as a further argument.
-  const ignored = values.slice(0, checks.length).map(dryRunOption).find(Boolean);
-  if (isChange && !isDryRun && ignored !== undefined) return unsupportedDryRun(method, ignored, supported);
+  if (isChange) {
+    // The method itself checks the value of the option that it supports.
+    const ignored = values
+      .map((value, index) =>
+        index === last && supported !== undefined ? { ...Object(value), [supported]: false } : value,
+      )
+      .map(dryRunOption)
+      .find(Boolean);
+    if (ignored !== undefined) throw unsupportedDryRun(method, ignored, supported);
+  }
   for (const [index, each] of checks.entries())
-    warnOfUnknownOptions(values[index], each, index < last ? { returned: RETURNED_FIELDS, settings } : undefined);
-  return undefined;
+    rejectUnknownOptions(values[index], each, index < last ? { returned: RETURNED_FIELDS, settings } : undefined);
 }

@@ -1,5 +1,5 @@
 /**
- * The admin client for applications, whose results support `JSON.stringify`. It also reports unknown options. The CLI and
+ * The admin client for applications, whose results support `JSON.stringify`. It also rejects unknown options. The CLI and
  * console format their own JSON and check their own input.
  */
 
@@ -12,11 +12,9 @@ export class ClientAdmin extends Admin {}
 for (const [name, property] of Object.entries(Object.getOwnPropertyDescriptors(Admin.prototype))) {
   const method: unknown = property.value;
   if (name === 'constructor' || typeof method !== 'function') continue;
-  function value(this: Admin, ...values: unknown[]): unknown {
-    const rejection = checkAdminOptions(name as keyof Admin, values);
-    if (rejection !== undefined) return Promise.reject(rejection);
-    const result: unknown = Reflect.apply(method as () => unknown, this, values);
-    return result instanceof Promise ? result.then((resolved) => withJsonInParts(resolved)) : result;
+  async function value(this: Admin, ...values: unknown[]): Promise<unknown> {
+    checkAdminOptions(name as keyof Admin, values);
+    return withJsonInParts(await Reflect.apply(method as () => unknown, this, values));
   }
   Object.defineProperty(ClientAdmin.prototype, name, { ...property, value });
 }
