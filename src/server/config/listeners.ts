@@ -151,10 +151,25 @@ export function interBrokerListener(config: BrokerConfig): string {
 export function unauthenticatedListeners(config: BrokerConfig): readonly Endpoint[] {
   const parsed = parseListeners(config);
   if (!parsed.ok) return [];
-  return parsed.endpoints.filter(
-    (endpoint) =>
-      !isLoopback(endpoint.host) && !usesSasl(endpoint.protocol) && clientAuthOf(config, endpoint) !== 'required',
-  );
+  return parsed.endpoints.filter((endpoint) => !isLoopback(endpoint.host) && !requiresAuthentication(config, endpoint));
+}
+
+export function requiresAuthentication(config: BrokerConfig, endpoint: Endpoint): boolean {
+  return usesSasl(endpoint.protocol) || clientAuthOf(config, endpoint) === 'required';
+}
+
+/** Whether the node has listeners for clients and all of them authenticate, so its operator expects it to be closed. */
+export function authenticatesAllClients(config: BrokerConfig): boolean {
+  const listeners = brokerListeners(config);
+  if (!listeners.ok || listeners.endpoints.length === 0) return false;
+  return listeners.endpoints.every((endpoint) => requiresAuthentication(config, endpoint));
+}
+
+/** The controller listeners that other machines can reach, and that are PLAINTEXT only because the map omits them. */
+export function unmappedControllerListeners(config: BrokerConfig): readonly Endpoint[] {
+  const mapped = mappedProtocols(config);
+  if (typeof mapped === 'string') return [];
+  return unauthenticatedListeners(config).filter(({ listener }) => !mapped.has(listener));
 }
 
 /** Whether clients need a certificate. As in Kafka, the general `ssl.client.auth` does not apply to SASL_SSL. */
@@ -193,6 +208,15 @@ export function isWildcard(host: string): boolean {
 
 /** Returns the protocol by listener name, or an error. As in Kafka, listeners of controllers are PLAINTEXT by default. */
 export function securityProtocols(config: BrokerConfig): ReadonlyMap<string, SecurityProtocol> | string {
+  const map = mappedProtocols(config);
+  if (typeof map === 'string') return map;
+  for (const name of controllerNames(config)) {
+    if (!map.has(name)) map.set(name, 'PLAINTEXT');
+  }
+  return map;
+}
+
+function mappedProtocols(config: BrokerConfig): Map<string, SecurityProtocol> | string {
   const text = config.get('listener.security.protocol.map');
   const map = new Map<string, SecurityProtocol>();
   for (const entry of splitList(text)) {
@@ -202,9 +226,6 @@ export function securityProtocols(config: BrokerConfig): ReadonlyMap<string, Sec
       return `listener.security.protocol.map=${text}: allowed: NAME:PROTOCOL pairs with one of: ${allowed}`;
     }
     map.set(name.toUpperCase(), protocol);
-  }
-  for (const name of controllerNames(config)) {
-    if (!map.has(name)) map.set(name, 'PLAINTEXT');
   }
   return map;
 }

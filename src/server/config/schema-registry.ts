@@ -2,7 +2,14 @@
 import { formatEndpoint } from '../../common/base/endpoint.ts';
 import { isLoopback } from '../../common/base/ip-address.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import { brokerListeners, clientAuthOf, type Endpoint, interBrokerListener, usesSasl, usesTls } from './listeners.ts';
+import {
+  brokerListeners,
+  type Endpoint,
+  interBrokerListener,
+  requiresAuthentication,
+  usesSasl,
+  usesTls,
+} from './listeners.ts';
 
 const ADDRESS = 'sluice.schema.registry.listener';
 const SECURITY_LISTENER = 'sluice.schema.registry.security.listener.name';
@@ -30,10 +37,6 @@ export function registrySecurityListener(config: BrokerConfig): Endpoint | undef
   const candidates = secured.length > 0 ? secured : listeners.endpoints;
   // The inter-broker listener often has credentials only for the brokers.
   return candidates.find(({ listener }) => listener !== interBrokerListener(config)) ?? candidates[0];
-}
-
-export function requiresAuthentication(config: BrokerConfig, endpoint: Endpoint): boolean {
-  return usesSasl(endpoint.protocol) || clientAuthOf(config, endpoint) === 'required';
 }
 
 /** Returns one line per violated rule. */

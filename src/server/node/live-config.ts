@@ -191,7 +191,8 @@ export class LiveConfig {
 
   #rejection(cause: unknown, names: readonly string[]): SluiceError {
     const message = `a dynamic config of node ${this.#nodeId} is invalid: ${messageOf(cause)}`;
-    const remedy = `${this.#hint(names)} Then correct or delete the stored ones with sluice config alter.`;
+    const alternative = cause instanceof SluiceError && cause.remedy !== undefined ? ` Or: ${cause.remedy}` : '';
+    const remedy = `${this.#hint(names)} Then correct or delete the stored ones with sluice config alter.${alternative}`;
     return new SluiceError('INVALID_CONFIG', message, { remedy, cause });
   }
 

@@ -29,6 +29,21 @@ const REJECTED: Readonly<Record<string, Case>> = {
     'controller.listener.names': 'CONTROLLER',
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SSL',
   }),
+  'a secured node whose controller listener is not mapped': (nodes) => ({
+    listeners: `SASL_PLAINTEXT://${nodes.address(1)},CONTROLLER://:0`,
+    'controller.listener.names': 'CONTROLLER',
+    'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+  }),
+  'client certificates without a truststore': async (nodes) => {
+    await nodes.command(1).output(['certificates', 'create', '--dir', nodes.path(1, 'tls'), '--host', '127.0.0.1']);
+    const keyStore = nodes.path(1, 'tls', 'broker.pem');
+    return { ...listener(nodes, 'SSL'), 'ssl.keystore.location': keyStore, 'ssl.client.auth': 'required' };
+  },
+  'OAuth without keys': (nodes) => ({
+    ...listener(nodes, 'SASL_PLAINTEXT'),
+    'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'sasl.jaas.config': 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
+  }),
   'PLAIN without users': (nodes) => ({ ...listener(nodes, 'SASL_PLAINTEXT'), 'sasl.enabled.mechanisms': 'PLAIN' }),
   Kerberos: (nodes) => ({ ...listener(nodes, 'SASL_PLAINTEXT'), 'sasl.enabled.mechanisms': 'GSSAPI' }),
   'Kerberos between controllers': (nodes) => ({

@@ -17,7 +17,7 @@ const COMPANIONS = {
   listeners: 'PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0',
   'sasl.enabled.mechanisms': 'OAUTHBEARER',
   'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config':
-    'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
+    'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredValidatorPrincipalClaimName="sub";',
   'sluice.http.ssl.keystore.location': 'console.p12',
   'sluice.console.oidc.issuer.url': 'https://localhost',
   'sluice.console.oidc.client.id': 'console',

@@ -9,6 +9,7 @@ import { Cluster } from '../../../src/client/cluster/cluster.ts';
 import { connectorOf, systemDependencies } from '../../../src/client/cluster/dependencies.ts';
 import { Kafka, logLevel } from '../../../src/client/kafkajs/index.ts';
 import { Client, type ClientOptions } from '../../../src/client/public/client.ts';
+import type { SluiceError } from '../../../src/common/base/errors.ts';
 import { until } from '../../../src/common/base/until.test-support.ts';
 import { RealTurnClock } from '../../../src/common/network/loopback.test-support.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
@@ -221,6 +222,18 @@ it('a listener does not start without a way to verify tokens, and warns if it ac
   await assert.rejects(start(keys), /expected\.audience is missing/);
   const audience = { ...keys, 'sasl.oauthbearer.expected.audience': AUDIENCE };
   await assert.rejects(start(audience), /expected\.issuer is missing/);
-  await using broker = await start({ 'sasl.jaas.config': `${MODULE} required;` });
+  const expected = { 'sasl.oauthbearer.expected.audience': AUDIENCE, 'sasl.oauthbearer.expected.issuer': 'issuer' };
+  let remedy = '';
+  for (const options of ['', ' clientId="broker" clientSecret="unsecured"']) {
+    await assert.rejects(
+      start({ ...expected, 'sasl.jaas.config': `${MODULE} required${options};` }),
+      (error: SluiceError) => {
+        remedy = error.remedy!;
+        return /has no keys to verify tokens/.test(error.message);
+      },
+    );
+  }
+  const [, option, entry] = /set (listener\.\S+) to: (.*)$/.exec(remedy)!;
+  await using broker = await start({ [option!]: entry! });
   assert.ok(broker.lines.some(({ message }) => message.startsWith('Clients can authenticate as any user')));
 });

@@ -83,7 +83,7 @@ it('prefers a client listener to the inter-broker listener', async () => {
   const onlyTokens = {
     'listener.name.client.sasl.enabled.mechanisms': 'OAUTHBEARER',
     'listener.name.client.oauthbearer.sasl.jaas.config':
-      'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
+      'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredValidatorPrincipalClaimName="sub";',
   };
   await withBroker({ ...config, ...onlyTokens }, async (status) => {
     assert.deepEqual((await brokerAccess(status, dependencies)).mechanisms, ['SCRAM-SHA-512']);

@@ -54,7 +54,7 @@ const BROKER_CONFIG = {
 const TOKEN_CONFIG = {
   'listener.name.plaintext.sasl.enabled.mechanisms': 'PLAIN,OAUTHBEARER',
   'listener.name.plaintext.oauthbearer.sasl.jaas.config':
-    'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
+    'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredValidatorPrincipalClaimName="sub";',
 };
 const COMPACTION = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '500', 'min.cleanable.dirty.ratio': '0' };
 /** Through a narrower window, one full response takes longer than the check of progress allows. */

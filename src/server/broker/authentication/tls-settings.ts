@@ -28,8 +28,15 @@ export function listenerTls(config: BrokerConfig, endpoint: TlsEndpoint, files: 
     });
   }
   const clientAuth = clientAuthOf(config, endpoint);
+  const context = secureContextOptions(settings);
+  if (clientAuth !== 'none' && context.ca === undefined) {
+    const message = `listener ${listener} asks for client certificates, but has no truststore, so it would accept a certificate from any public CA`;
+    const remedy =
+      'Set ssl.truststore.location or ssl.truststore.certificates to the CA that signs the client certificates.';
+    throw new SluiceError('INVALID_CONFIG', message, { remedy });
+  }
   return checked(`listener ${listener}`, {
-    ...secureContextOptions(settings),
+    ...context,
     ...key,
     honorCipherOrder: true,
     requestCert: clientAuth !== 'none',

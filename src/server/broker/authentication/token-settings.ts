@@ -5,7 +5,7 @@ import type { TokenRules } from '../../../common/security/oauth/signed-tokens.ts
 import { OAUTHBEARER } from '../../../common/security/sasl/oauthbearer.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { TOKEN_VALIDATORS } from '../../config/options/sasl.ts';
-import { listenerJaas } from './listener-jaas.ts';
+import { jaasOptionName, listenerJaas } from './listener-jaas.ts';
 import type { ProviderKeysOptions } from './provider-keys.ts';
 
 type JaasOptions = ReadonlyMap<string, string>;
@@ -33,14 +33,15 @@ export function verificationSettings(config: BrokerConfig, listener: string): Ve
       jaas: jaas ?? new Map(),
     };
   const handler = config.getForListener(listener, 'sasl.server.callback.handler.class', OAUTHBEARER);
-  // As in Kafka, unsecured tokens are accepted only if there is a JAAS entry and no validator is configured.
-  if (jaas !== undefined && !(TOKEN_VALIDATORS as readonly (string | null)[]).includes(handler))
+  // Kafka needs only a JAAS entry. That entry is also usual with signed tokens, so a forgotten URL would admit anyone.
+  const asksForUnsecured = jaas !== undefined && [...jaas.keys()].some((name) => name.startsWith('unsecured'));
+  if (asksForUnsecured && !(TOKEN_VALIDATORS as readonly (string | null)[]).includes(handler))
     return { kind: 'unsecured', jaas };
   throw new SluiceError(
     'INVALID_CONFIG',
     `listener ${listener} accepts ${OAUTHBEARER}, but has no keys to verify tokens`,
     {
-      remedy: `Set sasl.oauthbearer.jwks.endpoint.url. For unsecured tokens in tests, set sasl.jaas.config to: ${MODULE} required;`,
+      remedy: `Set sasl.oauthbearer.jwks.endpoint.url. To accept unsigned tokens in tests, which lets anyone act as any user, leave sasl.server.callback.handler.class unset and set ${jaasOptionName(listener, OAUTHBEARER)} to: ${MODULE} required unsecuredLoginStringClaim_sub="admin";`,
     },
   );
 }

@@ -23,7 +23,7 @@ export const tlsOptions = {
   'ssl.truststore.type': string({ ...TLS, default: 'JKS', effect: BY_CONTENT }, 'Format of the trust store.'),
   'ssl.truststore.location': string(
     { ...TLS, default: null },
-    'Truststore file in PEM, PKCS12 or JKS format. Defaults to the Node.js CA certificates.',
+    'Truststore file in PEM, PKCS12 or JKS format. A listener that asks for client certificates needs this option or ssl.truststore.certificates. Outgoing connections default to the Node.js CA certificates.',
   ),
   'ssl.truststore.password': password(TLS, 'Password for the truststore file in ssl.truststore.location.'),
   'ssl.truststore.certificates': password(TLS, 'Trusted certificates in PEM format.'),

@@ -1,5 +1,6 @@
 /** `GET /metrics`, for Prometheus. */
 import type { Clock } from '../../../common/base/clock.ts';
+import { isLoopback } from '../../../common/base/ip-address.ts';
 import { isSameSecret } from '../../../common/security/sasl/exchange.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import { checkHost } from '../guards.ts';
@@ -14,10 +15,15 @@ const MAX_CONCURRENT_SCRAPES = 2;
 /** Without this timeout, a client that stops reading would block other scrapes. */
 const MAX_SCRAPE_SEND_MS = 30_000;
 
-export function metricsRoute(
-  collect: () => Promise<Iterable<Family>>,
-  { metricsToken, clock }: { readonly metricsToken?: string | undefined; readonly clock: Clock },
-): HttpRoute {
+export interface MetricsRouteOptions {
+  readonly metricsToken?: string | undefined;
+  /** Whether topic and group names are hidden from anonymous clients. Other machines then need the token. */
+  readonly isPrivate: () => boolean;
+  readonly clock: Clock;
+}
+
+export function metricsRoute(collect: () => Promise<Iterable<Family>>, options: MetricsRouteOptions): HttpRoute {
+  const { clock } = options;
   let scrapes = 0;
   const scrape = async ({ request, response }: Exchange): Promise<void> => {
     const format = request.headers.accept?.includes('application/openmetrics-text') ? 'openmetrics' : 'prometheus';
@@ -30,10 +36,10 @@ export function metricsRoute(
     scrapes++;
     await scrape(exchange).finally(() => scrapes--);
   };
-  return { method: 'GET', path: '/metrics', admit: (exchange) => admitScrape(exchange, metricsToken), handle };
+  return { method: 'GET', path: '/metrics', admit: (exchange) => admitScrape(exchange, options), handle };
 }
 
-function admitScrape(exchange: Exchange, token: string | undefined): void {
+function admitScrape(exchange: Exchange, { metricsToken: token, isPrivate }: MetricsRouteOptions): void {
   const { request, response, sender, isLocalListener } = exchange;
   if (token !== undefined) {
     const given = /^bearer +(\S+)$/i.exec(request.headers.authorization ?? '')?.[1] ?? '';
@@ -48,6 +54,13 @@ function admitScrape(exchange: Exchange, token: string | undefined): void {
       403,
       'LOCAL_ONLY',
       'Accessing metrics through a proxy requires a token. Set sluice.http.metrics.token.',
+    );
+  }
+  if (isPrivate() && (!isLoopback(sender.peer) || sender.proxy !== 'none')) {
+    throw new RequestError(
+      403,
+      'LOCAL_ONLY',
+      'This node authenticates its clients, so other machines need a token for its metrics. Set sluice.http.metrics.token.',
     );
   }
   checkHost(exchange);

@@ -4,6 +4,7 @@ import type { Clock } from '../../../../common/base/clock.ts';
 import { formatEndpoint } from '../../../../common/base/endpoint.ts';
 import { eventLoopLoad } from '../../../../common/base/scheduling/event-loop.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
+import { authenticatesAllClients } from '../../../config/listeners.ts';
 import {
   type Family,
   family,
@@ -44,7 +45,9 @@ export function nodeMetricsRoutes(
     collector ??= new MetricsCollector(status.services, status);
     return collector.collect();
   };
-  return [{ ...metricsRoute(collect, context), close: () => collector?.close() }];
+  // There are no metrics before the node has its services.
+  const isPrivate = (): boolean => status.services !== undefined && authenticatesAllClients(status.services.config());
+  return [{ ...metricsRoute(collect, { ...context, isPrivate }), close: () => collector?.close() }];
 }
 
 class MetricsCollector {

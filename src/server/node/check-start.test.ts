@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { SluiceError } from '../../common/base/errors.ts';
+import { parseListeners } from '../config/listeners.ts';
+import { loadBrokerConfig } from '../config/load-broker-config.ts';
+import { checkConfiguration } from './check-start.ts';
+
+const MAP = 'listener.security.protocol.map';
+const SECURED = {
+  listeners: 'SASL_SSL://:9092,CONTROLLER://:9093',
+  'controller.listener.names': 'CONTROLLER',
+  'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+};
+
+const configWith = (more: Record<string, string>) => loadBrokerConfig({ overrides: { ...SECURED, ...more } });
+
+function refusal(more: Record<string, string>): SluiceError | undefined {
+  const config = configWith(more);
+  try {
+    checkConfiguration(config);
+    return undefined;
+  } catch (error) {
+    return error as SluiceError;
+  }
+}
+
+test('a secured node rejects an unmapped controller listener, and prints a map that changes no protocol', () => {
+  const cases: [Record<string, string>, string][] = [
+    [{}, 'SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT'],
+    [
+      { listeners: 'A://:1,B://:2,CONTROLLER://10.0.0.1:3', [MAP]: 'a:SSL, B:SASL_SSL', 'ssl.client.auth': 'required' },
+      'A:SSL,B:SASL_SSL,CONTROLLER:PLAINTEXT',
+    ],
+    [
+      { listeners: 'A://:1,C://:2,D://kafka:3', 'controller.listener.names': 'C,D', [MAP]: 'A:SASL_SSL' },
+      'A:SASL_SSL,C:PLAINTEXT,D:PLAINTEXT',
+    ],
+  ];
+  for (const [options, map] of cases) {
+    const error = refusal(options);
+    assert.match(String(error?.message), /anyone could change the cluster through the controller listener/);
+    assert.equal(error!.remedy!.split(' ').at(-1), `${MAP}=${map}`);
+    assert.equal(refusal({ ...options, [MAP]: map }), undefined);
+    assert.deepEqual(parseListeners(configWith({ ...options, [MAP]: map })), parseListeners(configWith(options)));
+  }
+});
+
+test('an unmapped controller listener is allowed on loopback, beside an open listener, and without clients', () => {
+  const allowed: Record<string, string>[] = [
+    { listeners: 'SASL_SSL://:9092,CONTROLLER://localhost:9093' },
+    { listeners: 'SASL_SSL://:9092,CONTROLLER://[::1]:9093' },
+    { listeners: 'SASL_SSL://:9092,PLAINTEXT://:9094,CONTROLLER://:9093' },
+    { listeners: 'SSL://:9092,CONTROLLER://:9093', 'ssl.client.auth': 'requested' },
+    { listeners: 'SASL_SSL://:9092', 'process.roles': 'broker', 'controller.quorum.voters': '7@kafka:9093' },
+    { listeners: 'CONTROLLER://:9093', 'process.roles': 'controller', 'controller.quorum.voters': '1@kafka:9093' },
+  ];
+  for (const options of allowed) assert.equal(refusal({ 'node.id': '1', ...options }), undefined, options['listeners']);
+});
