@@ -64,13 +64,11 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
   connections, because authentication is off by default. \`log.dirs\` defaults to \`./sluice-data\`.
   \`socket.send.buffer.bytes\` defaults to 320 KiB instead of 100 KiB, which [speeds up fetches](performance.md#tuning-throughput-and-latency).
   \`socket.receive.buffer.bytes\` applies only if you set it, and \`socket.listen.backlog.size\` defaults to 1,024 instead of 50.
-- **Individual records are not validated by default.** Sluice validates each batch's size, checksum, producer and header.
-  If the maximum timestamp in the header is missing or implausible, Sluice computes it from the records. The broker does
-  not verify that the records can be decompressed and parsed, that their count and offsets match the header, or that
-  their timestamps stay within the header's maximum timestamp. A buggy producer can therefore write a batch that
-  consumers cannot read or that a timestamp lookup misses. To validate every record, at the cost of decompressing each
-  batch, set \`sluice.record.validation.enable=true\` on the topic or the broker. With validation enabled, Sluice rejects
-  batches that contain offset gaps, whereas Kafka stores or renumbers them.
+- **Record validation** rejects the same malformed batches as Kafka. If only the offset deltas within a batch are wrong, Sluice
+  renumbers the records, whereas Kafka stores an uncompressed batch with the wrong offsets. Sluice also rejects a batch that
+  decompresses to more than [128 MiB, or less in a small container](limits.md#memory-budget-in-a-container).
+  \`sluice.record.validation.enable=false\` skips the validation of records for a topic or a broker, which saves CPU time but lets a
+  faulty producer store a batch that stops consumers.
 - **Broker configuration:** Kafka stores unknown broker configs, but Sluice rejects them because it has no plugins that
   could use them. Changing \`listeners\` or \`listener.security.protocol.map\` requires a restart.
 - **64-bit values:** Timestamps and committed offsets above 2^53, such as nanosecond timestamps, keep their full precision

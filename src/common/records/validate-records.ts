@@ -1,8 +1,8 @@
 /**
- * Validation of the records in a batch. It decompresses the batch and reads every record, so it runs only if the maximum
- * timestamp of the header is in doubt or a topic config needs it: keys for compacted topics, the lowest timestamp for
- * `message.timestamp.before.max.ms`, the record size for `max.decompressed.message.bytes`, the headers for
- * `sluice.delayed.delivery.enable` and queues, and everything for `sluice.record.validation.enable`.
+ * Validation of the records in a batch, which decompresses the batch and reads every record. With
+ * `sluice.record.validation.enable=false`, it runs only if the maximum timestamp of the header is in doubt or a topic config needs
+ * it: keys for compacted topics, the lowest timestamp for `message.timestamp.before.max.ms`, the record size for
+ * `max.decompressed.message.bytes`, and the headers for `sluice.delayed.delivery.enable` and queues.
  */
 import type { Int64 } from '../base/bytes/int64.ts';
 import type { Timestamp } from '../base/units.ts';
@@ -29,6 +29,12 @@ export interface BatchError {
   /** The invalid records, if the error concerns individual records. */
   readonly recordErrors?: readonly RecordError[];
 }
+
+/** The records are valid, but their offset deltas are not 0, 1, 2 and so on. The batch must not be stored without `renumber`. */
+export const MISNUMBERED = 'misnumbered';
+
+/** Undefined if the batch can be stored as it is. */
+export type BatchProblem = BatchError | typeof MISNUMBERED | undefined;
 
 /** Source of the batches: a produce request, a coordinator of this broker, or the leader of a replica. */
 export type AppendOrigin = 'client' | 'coordinator' | 'replica';
@@ -71,9 +77,9 @@ export function topicReadsRecords(rules: RecordRules, codec: number): boolean {
 
 /**
  * Validates the records of the batch at `at`, and returns an error with the invalid ones. If all are valid, it corrects
- * the maximum timestamp of the header in place, like Kafka, and returns undefined.
+ * the maximum timestamp of the header in place, like Kafka.
  */
-export function validateRecords(bytes: Buffer, at: number, rules: RecordRules): BatchError | undefined {
+export function validateRecords(bytes: Buffer, at: number, rules: RecordRules): BatchProblem {
   if (rules.delaysDelivery === true && (holdsCopies(bytes, at) || holdsScheduledJobs(bytes, at))) {
     return { errorCode: ErrorCode.INVALID_RECORD, message: 'this sequence number is reserved for delayed records' };
   }
@@ -85,14 +91,12 @@ export function validateRecords(bytes: Buffer, at: number, rules: RecordRules): 
   }
 }
 
-function validateEachRecord(bytes: Buffer, at: number, rules: RecordRules): BatchError | undefined {
+function validateEachRecord(bytes: Buffer, at: number, rules: RecordRules): BatchProblem {
   const cursor = openRecords(bytes, at, { maxUncompressedBytes: rules.maxUncompressedBytes });
   const codec = codecOf(attributes(bytes, at));
   const maxRecordBytes = codec === CODECS.none ? Infinity : (rules.maxRecordBytes ?? Infinity);
   const createTime = rules.timestampType === 'CreateTime';
-  // Whether a batch is accepted must not depend on its maximum timestamp, so only the topic's config enables this
-  // check.
-  const checksOffsets = rules.origin === 'client' && topicReadsRecords(rules, codec);
+  let isMisnumbered = false;
   let largest: Int64 = NO_TIMESTAMP;
   let errors: RecordError[] | undefined;
   let errorCode: ErrorCode = ErrorCode.INVALID_RECORD;
@@ -101,7 +105,7 @@ function validateEachRecord(bytes: Buffer, at: number, rules: RecordRules): Batc
       const message = `a record has ${cursor.bodyLength} bytes, more than max.decompressed.message.bytes of ${maxRecordBytes}`;
       return { errorCode: ErrorCode.INVALID_RECORD, message };
     }
-    if (checksOffsets && cursor.offsetDelta !== index) throw new CorruptRecords('the offsets of the batch have gaps');
+    if (cursor.offsetDelta !== index) isMisnumbered = true;
     if (rules.validatesRecords === true) cursor.forEachHeader(skipHeader);
     largest = cursor.laterTimestamp(largest);
     let message: string | undefined;
@@ -119,7 +123,8 @@ function validateEachRecord(bytes: Buffer, at: number, rules: RecordRules): Batc
   }
   if (errors !== undefined) return { errorCode, message: errors[0]!.message, recordErrors: errors };
   if (createTime && largest !== exactMaxTimestamp(bytes, at)) setMaxTimestamp(bytes, at, largest);
-  return undefined;
+  // How a batch is stored must not depend on its maximum timestamp, so only the topic's config enables renumbering.
+  return isMisnumbered && rules.origin === 'client' && topicReadsRecords(rules, codec) ? MISNUMBERED : undefined;
 }
 
 function skipHeader(): void {

@@ -48,6 +48,7 @@ test('accepts the batch of a producer and returns its header data', () => {
     lastOffset: 1,
     maxTimestamp: NOW,
     codec: CODECS.lz4,
+    isMisnumbered: false,
   });
 });
 
@@ -276,7 +277,6 @@ test('a batch with a plausible header has its records parsed only if the topic e
     'not compressed': changed((bytes) => bytes.writeInt16BE(CODECS.gzip, 21)),
     'fewer records than declared': changed((bytes) => bytes.writeInt32BE(3, 57) && bytes.writeInt32BE(2, 23)),
     'more records than declared': changed((bytes) => bytes.writeInt32BE(1, 57) && bytes.writeInt32BE(0, 23)),
-    'offsets with gaps': valid({ records: [RECORD, { ...RECORD, offsetDelta: 5 }], lastOffsetDelta: 1 }),
     'a header without a key': changed((bytes) => bytes.writeInt8(1, bytes.length - 3), {
       records: [{ ...RECORD, headers }],
     }),

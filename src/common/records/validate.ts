@@ -1,6 +1,6 @@
 /**
- * Validates record batches before they are written. It checks headers and checksums, and reads the records only if a
- * topic config requires it or the maximum timestamp is in doubt, which it then corrects in place. Errors are returned
+ * Validates record batches before they are written. It checks headers and checksums. A leader also reads the records
+ * unless the topic opts out, and corrects the maximum timestamp in place. Errors are returned
  * as data with the codes of Kafka's ProduceRequest, UnifiedLog and LogValidator. The log itself checks sequence
  * numbers, because they depend on earlier batches.
  */
@@ -11,7 +11,14 @@ import * as batch from './batch.ts';
 import { BROKEN, matchesChecksum, PARTIAL, wholeBatchBytes } from './bounds.ts';
 import { CODECS } from './compression/codec-numbers.ts';
 import { headerTimestamp } from './max-timestamp.ts';
-import { type BatchError, type RecordRules, topicReadsRecords, validateRecords } from './validate-records.ts';
+import {
+  type BatchError,
+  type BatchProblem,
+  MISNUMBERED,
+  type RecordRules,
+  topicReadsRecords,
+  validateRecords,
+} from './validate-records.ts';
 
 export type { AppendOrigin, RecordError } from './validate-records.ts';
 
@@ -40,6 +47,8 @@ export interface ValidBatches {
   readonly maxTimestamp: Timestamp;
   /** Codec of the last compressed batch; 0 if none is compressed. */
   readonly codec: number;
+  /** Whether a client's records have wrong offset deltas, so that the batch must be renumbered before it is stored. */
+  readonly isMisnumbered: boolean;
 }
 
 export interface InvalidBatches extends BatchError {
@@ -68,6 +77,7 @@ export function validateBatches(bytes: Buffer, rules: ValidationRules): Validati
   let lastOffset: Offset = -1;
   let maxTimestamp: Timestamp = batch.NO_TIMESTAMP;
   let codec = 0;
+  let isMisnumbered = false;
   while (at < bytes.length) {
     const size = wholeBatchBytes(bytes, at);
     if (size === BROKEN)
@@ -77,10 +87,11 @@ export function validateBatches(bytes: Buffer, rules: ValidationRules): Validati
       return reject(batchError(ErrorCode.INVALID_RECORD, 'the last record batch is incomplete'), batches);
     }
     if (replica && isOfLaterEpoch(bytes, at, rules.leaderEpoch)) break;
-    const error = replica
+    const problem = replica
       ? validateReplicatedBatch(bytes, at, lastOffset)
       : validateBatch(bytes, at, size, rules, batches);
-    if (error !== undefined) return reject(error, batches);
+    if (problem === MISNUMBERED) isMisnumbered = true;
+    else if (problem !== undefined) return reject(problem, batches);
     batches++;
     records += batch.recordCount(bytes, at);
     lastOffset = batch.lastOffset(bytes, at);
@@ -96,7 +107,7 @@ export function validateBatches(bytes: Buffer, rules: ValidationRules): Validati
     }
   }
   const firstOffset = batches === 0 ? 0 : batch.baseOffset(bytes, 0);
-  return { ok: true, batches, records, bytes: at, firstOffset, lastOffset, maxTimestamp, codec };
+  return { ok: true, batches, records, bytes: at, firstOffset, lastOffset, maxTimestamp, codec, isMisnumbered };
 }
 
 function isOfLaterEpoch(bytes: Buffer, at: number, epoch: LeaderEpoch | undefined): boolean {
@@ -125,13 +136,7 @@ function validateReplicatedBatch(bytes: Buffer, at: number, after: Offset): Batc
  * Validates a batch on the leader. The checks run in Kafka's order, so that a batch with several errors gets the same
  * error code as in Kafka.
  */
-function validateBatch(
-  bytes: Buffer,
-  at: number,
-  size: number,
-  rules: ValidationRules,
-  index: number,
-): BatchError | undefined {
+function validateBatch(bytes: Buffer, at: number, size: number, rules: ValidationRules, index: number): BatchProblem {
   const fromClient = rules.origin === 'client';
   if (batch.magic(bytes, at) !== batch.MAGIC_V2) {
     return batchError(ErrorCode.INVALID_RECORD, 'record batches must have format version 2');

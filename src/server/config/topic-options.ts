@@ -205,8 +205,8 @@ export const topicOptions = {
     'Maximum number of jobs that the leader holds in memory, per partition and group. Above this limit, new jobs with a custom ID are rejected, and other new jobs wait in the log.',
   ),
   'sluice.record.validation.enable': bool(
-    { default: false },
-    'Whether the broker decompresses each batch and checks every record, as Kafka does. If false, the broker validates only the batch header and checksum.',
+    { default: true },
+    'Whether the broker decompresses each batch and checks every record, as Kafka does. If false, the broker validates only the batch header and checksum, so a faulty producer can store a batch that stops consumers.',
   ),
   'sluice.restore.id': string(
     { default: null, internal: true },

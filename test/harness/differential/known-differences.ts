@@ -158,12 +158,6 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     area: 'Produce',
-    description:
-      'If a batch has a valid checksum, Sluice parses its records only when the topic configuration requires it or the maximum timestamp looks wrong. As a result, Sluice accepts batches whose header does not match their records, which Kafka rejects. Set `sluice.record.validation.enable=true` to reject these batches in Sluice too.',
-    request: /^(\d of 3 records in the header|uncompressed but marked as)/,
-  },
-  {
-    area: 'Produce',
     description: 'The response for a batch with an unknown codec does not include the log start offset.',
     request: /^unknown codec/,
     path: /logStartOffset$/,

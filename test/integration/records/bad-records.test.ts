@@ -4,9 +4,11 @@ import { after, before, test } from 'node:test';
 import { createTopics } from '../../../src/common/protocol/apis/create-topics.ts';
 import { listOffsets } from '../../../src/common/protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
-import { BATCH_HEADER_BYTES } from '../../../src/common/records/batch.ts';
+import { BATCH_HEADER_BYTES, batchBytes } from '../../../src/common/records/batch.ts';
+import { buildBatch } from '../../../src/common/records/builder.ts';
 import { CODECS, compress, MAX_UNCOMPRESSED_BYTES } from '../../../src/common/records/compression/codecs.ts';
 import { crc32c } from '../../../src/common/records/crc32c.ts';
+import { readRecords } from '../../../src/common/records/reader.ts';
 import { batchOf, fetchFrom, produceTo, readAll } from '../../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../../harness/protocol/test-connection.ts';
 import { type InProcessNode, isResponding, makeTopic, startTestBroker } from '../../harness/sluice/test-broker.ts';
@@ -34,7 +36,8 @@ function batchWithPayload(payload: Buffer, codec: number): Buffer {
   return bytes;
 }
 
-test('topics that decompress batches reject a decompression bomb, with bounded memory usage', async () => {
+test('a decompression bomb is rejected, with bounded memory usage', async () => {
+  await makeTopic(connection, 'bomb');
   await makeTopic(connection, 'bomb-compact', { configs: { 'cleanup.policy': 'compact' } });
   await makeTopic(connection, 'bomb-codec', { configs: { 'compression.type': 'lz4' } });
   const zeros = Buffer.alloc(32 * 2 ** 20);
@@ -43,7 +46,7 @@ test('topics that decompress batches reject a decompression bomb, with bounded m
     const part = compress(codec, zeros);
     return batchWithPayload(Buffer.concat(Array.from({ length: 16 }, () => part)), codec);
   });
-  for (const topic of ['bomb-compact', 'bomb-codec']) {
+  for (const topic of ['bomb', 'bomb-compact', 'bomb-codec']) {
     for (const bomb of bombs) {
       assert.ok(bomb.length < 1_000_000, `the compressed bomb has ${bomb.length} bytes`);
       // Measured for each request, because the garbage of several ones adds up until V8 chooses to collect it.
@@ -62,16 +65,55 @@ test('topics that decompress batches reject a decompression bomb, with bounded m
   assert.ok(await isResponding(connection));
 });
 
-test('a topic that validates records rejects a batch that cannot be decompressed', async () => {
+test('by default, a batch whose records contradict its valid header is rejected', async () => {
   const target = { topic: 'validated' };
-  await makeTopic(connection, target.topic, { configs: { 'sluice.record.validation.enable': 'true' } });
-  const garbage = batchWithPayload(Buffer.from('no gzip at all'), CODECS.gzip);
-  assert.equal((await produceTo(connection, target, garbage)).errorCode, ErrorCode.INVALID_RECORD);
-  assert.equal((await produceTo(connection, target, batchOf(['a']))).errorCode, ErrorCode.NONE);
+  await makeTopic(connection, target.topic);
+  const two = batchOf(['a', 'b']).subarray(BATCH_HEADER_BYTES);
+  const one = batchOf(['a']).subarray(BATCH_HEADER_BYTES);
+  for (const malformed of [
+    batchWithPayload(Buffer.from('no gzip at all'), CODECS.gzip),
+    batchWithPayload(compress(CODECS.gzip, one).subarray(0, 15), CODECS.gzip),
+    batchWithPayload(one.subarray(0, -1), CODECS.none),
+    batchWithPayload(two, CODECS.none),
+    batchWithPayload(compress(CODECS.lz4, two), CODECS.lz4),
+  ]) {
+    assert.equal((await produceTo(connection, target, malformed)).errorCode, ErrorCode.INVALID_RECORD);
+  }
+  assert.equal((await produceTo(connection, target, batchOf(['a']))).baseOffset, 0);
+});
+
+test('records with wrong offset deltas are renumbered, and a retry is still recognized', async () => {
+  const record = (value: string, offsetDelta: number) => ({
+    key: Buffer.from('k'),
+    value: Buffer.from(value),
+    timestamp: Date.now(),
+    offsetDelta,
+  });
+  const topics = {
+    renumbered: {},
+    'renumbered-compact': { 'cleanup.policy': 'compact' },
+    'renumbered-lz4': { 'compression.type': 'lz4' },
+  };
+  for (const [topic, configs] of Object.entries(topics)) {
+    await makeTopic(connection, topic, { configs });
+    const expected = [];
+    for (const codec of Object.values(CODECS)) {
+      const producer = { producerId: 1, producerEpoch: 0, baseSequence: expected.length };
+      const sent = buildBatch({ records: [record('a', 3), record('b', 900)], lastOffsetDelta: 1, codec, ...producer });
+      for (let attempt = 0; attempt < 2; attempt++)
+        assert.equal((await produceTo(connection, { topic }, sent)).baseOffset, expected.length);
+      expected.push(`${expected.length}:a`, `${expected.length + 1}:b`);
+    }
+    const { records } = await fetchFrom(connection, { topic }, 0);
+    const stored = [];
+    for (let at = 0; at < records.length; at += batchBytes(records, at))
+      for (const { offset, value } of readRecords(records, at)) stored.push(`${offset}:${value}`);
+    assert.deepEqual(stored, expected);
+  }
 });
 
 test('ListOffsets by timestamp and fetches succeed even if a batch cannot be decompressed', async () => {
-  await makeTopic(connection, 'unreadable');
+  await makeTopic(connection, 'unreadable', { configs: { 'sluice.record.validation.enable': 'false' } });
   const target = { topic: 'unreadable' };
   await produceTo(connection, target, batchOf(['a']));
   const garbage = batchWithPayload(Buffer.from('no gzip at all'), CODECS.gzip);

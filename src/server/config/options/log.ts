@@ -151,8 +151,8 @@ export const logOptions = {
     'Maximum uncompressed size of a record in a compressed batch.',
   ),
   'sluice.record.validation.enable': bool(
-    { default: false, mode: CLUSTER_WIDE },
-    'Whether the broker decompresses each batch and checks every record, as Kafka does. If false, the broker validates only the batch header and checksum.',
+    { default: true, mode: CLUSTER_WIDE },
+    'Whether the broker decompresses each batch and checks every record, as Kafka does. If false, the broker validates only the batch header and checksum, so a faulty producer can store a batch that stops consumers.',
   ),
   'sluice.log.writer.thread': string(
     { default: 'auto', allowed: ['auto', 'always', 'never'] },

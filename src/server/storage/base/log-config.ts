@@ -25,7 +25,7 @@ export interface LogConfig {
   readonly maxMessageBytes: number;
   /** Maximum size of one uncompressed record in a compressed batch; Infinity for no limit. */
   readonly maxRecordBytes: number;
-  /** Whether a leader reads and checks every record. */
+  /** Whether a leader reads and checks every record that a client sends. */
   readonly validatesRecords: boolean;
   readonly deletePolicy: boolean;
   readonly compactPolicy: boolean;
@@ -93,7 +93,7 @@ const GIBIBYTE = 2 ** 30;
 /** Kafka's Long.MAX_VALUE, rounded to the nearest number. */
 const NEVER = 2 ** 63;
 
-/** Kafka 4.4's defaults (LogConfig, ServerLogConfigs). */
+/** Kafka 4.4's defaults (LogConfig, ServerLogConfigs), and those of Sluice's own configs. */
 export const defaultLogConfig: LogConfig = {
   segmentBytes: GIBIBYTE,
   segmentMs: WEEK_MS,
@@ -107,7 +107,7 @@ export const defaultLogConfig: LogConfig = {
   fileDeleteDelayMs: 60_000,
   maxMessageBytes: 2 ** 20 + 12,
   maxRecordBytes: Infinity,
-  validatesRecords: false,
+  validatesRecords: true,
   policy: {},
   deletePolicy: true,
   compactPolicy: false,

@@ -5,9 +5,9 @@ import { validateBatches } from '../../../common/records/validate.ts';
 import {
   type AppendOutcome,
   type AppendRejected,
-  applyCompression,
   applyTimestampType,
   assignOffsets,
+  batchesToStore,
   configForAppend,
   type LeaderAppendOptions,
   leaderRules,
@@ -61,7 +61,7 @@ export class LogAppender {
     if (!valid.ok) return valid;
     const rejectedOrDuplicate = this.#producers.check(sent, options);
     if (rejectedOrDuplicate !== undefined) return rejectedOrDuplicate;
-    const stored = prepared?.stored ?? applyCompression(config, sent);
+    const stored = prepared?.stored ?? batchesToStore(config, sent, valid);
     if (!stored.ok) return stored;
     const { bytes } = stored;
     applyTimestampType(config, bytes, nowMs);

@@ -142,10 +142,12 @@ describe('appends', () => {
     }
   });
 
-  test("a batch's records are parsed only if the topic config requires it", () => {
-    assert.equal(logFixture().log.appender.costOf(gzipped()), undefined);
-    for (const config of [{ validatesRecords: true }, { delaysDelivery: true }, { queue: {} }, { maxRecordBytes: 10 }])
-      assert.ok(logFixture(config).log.appender.costOf(gzipped()).costUs > 0);
+  test("without validation, a batch's records are parsed only if another topic config requires it", () => {
+    const unvalidated = { validatesRecords: false };
+    assert.equal(logFixture(unvalidated).log.appender.costOf(gzipped()), undefined);
+    assert.ok(logFixture().log.appender.costOf(gzipped()).costUs > 0);
+    for (const config of [{ delaysDelivery: true }, { queue: {} }, { maxRecordBytes: 10 }])
+      assert.ok(logFixture({ ...unvalidated, ...config }).log.appender.costOf(gzipped()).costUs > 0);
   });
 
   test("batches are stored with the topic's compression codec and size-checked afterwards, but markers stay uncompressed", () => {

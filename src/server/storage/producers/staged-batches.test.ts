@@ -24,6 +24,9 @@ test('a staging buffer grows with spare capacity, and the next one starts at the
 });
 
 test('logs share up to 8 MiB of free buffers', () => {
+  // Other test files in this process may have filled the pool with buffers of any size.
+  for (let bytes = 4 * KIB; bytes <= 8 * KIB * KIB; bytes *= 2)
+    for (let taken = 0; taken < 8 * KIB * KIB; taken += bytes) stage(new StagedBatches(), bytes);
   const stageAndWrite = () => {
     const logs = Array.from({ length: 10 }, () => new StagedBatches());
     const buffers = logs.map((staged) => stage(staged, KIB * KIB));

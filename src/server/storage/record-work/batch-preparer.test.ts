@@ -18,7 +18,7 @@ function prepare(count: number, valueBytes: number, onLaterWork?: (workMs: numbe
     records: [{ key: null, value: Buffer.alloc(valueBytes), timestamp: 1 }],
   });
   const costUs = recordCostUs(config, sent, 1);
-  assert.equal(recordCostUs(defaultLogConfig, sent, 1), 0);
+  assert.equal(recordCostUs({ ...defaultLogConfig, validatesRecords: false }, sent, 1), 0);
   const batches = Array.from({ length: count }, () => ({
     records: Buffer.from(sent),
     config,
@@ -55,4 +55,24 @@ test('only valid batches that decompress to little data and keep their codec are
   assert.ok(passes({}));
   for (const change of [{ key: null }, { valueBytes: 1e6 }, { count: 100 }, { topic: config }])
     assert.ok(!passes(change));
+});
+
+test('a compressed batch with wrong offsets is not compressed again in the turn that received it', async () => {
+  const record = { key: null, value: Buffer.alloc(100), timestamp: 1 };
+  const records = buildBatch({
+    codec: CODECS.gzip,
+    records: [record, { ...record, offsetDelta: 7 }],
+    lastOffsetDelta: 1,
+  });
+  const batches = [
+    { records, config: defaultLogConfig, costUs: recordCostUs(defaultLogConfig, records, 1), logger: silentLogger },
+  ];
+  const preparer = new BatchPreparer(withSchedulers({ clock: systemClock }));
+  assert.equal(preparer.tryValidate(batches, 9), undefined);
+  const preparing = preparer.prepare(batches, { produceVersion: 9 });
+  assert.ok(preparing instanceof Promise);
+  assert.deepEqual(
+    (await preparing).get(records).stored.bytes,
+    buildBatch({ codec: CODECS.gzip, records: [record, record] }),
+  );
 });

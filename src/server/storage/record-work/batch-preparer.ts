@@ -40,7 +40,7 @@ export class BatchPreparer {
   }
 
   /**
-   * Keeps compressed writes to a compacted topic on the fast path. Returns undefined unless the batches are valid, need no
+   * Keeps small compressed writes on the fast path. Returns undefined unless the batches are valid, need no
    * recompression, and decompress within the limit for inline work. `prepare` handles all other cases.
    */
   tryValidate(batches: readonly CostlyBatch[], produceVersion: number): PreparedBatches | undefined {
@@ -49,7 +49,7 @@ export class BatchPreparer {
     const prepared: PreparedBatches = new Map();
     for (const each of batches) {
       const result = runJob(this.#jobFor(each, { produceVersion }), Math.floor(headroom * assumedBytes(each.records)));
-      if (!result.valid!.ok) return undefined;
+      if (!isAccepted(result)) return undefined;
       prepared.set(each.records, adopt(each, result));
     }
     return prepared;
@@ -96,11 +96,15 @@ export class BatchPreparer {
   }
 }
 
-/** Undefined if the batch may have failed only because it decompresses to more than the estimate assumed. */
+/** Undefined if the batch may have failed only because it takes more work than the estimate assumed. */
 function runAsEstimated(job: PrepareJob): JobResult | undefined {
   const sent = asBuffer(job.batch);
   const result = runJob(job, Math.max(MIN_UNPACKED_BYTES, assumedBytes(sent)));
-  return (result.valid!.ok && result.refusal === undefined) || !isCompressed(sent) ? result : undefined;
+  return isAccepted(result) || !isCompressed(sent) ? result : undefined;
+}
+
+function isAccepted({ valid, refusal, exceedsEstimate }: JobResult): boolean {
+  return valid!.ok && refusal === undefined && exceedsEstimate !== true;
 }
 
 function adopt({ records, config }: CostlyBatch, { valid, header, converted, refusal }: JobResult): PreparedBatch {

@@ -9,7 +9,8 @@ import * as batch from '../../../common/records/batch.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { setAppendTime } from '../../../common/records/patch-batch.ts';
 import { recompress } from '../../../common/records/recompress.ts';
-import type { RecordError, ValidationResult, ValidationRules } from '../../../common/records/validate.ts';
+import { renumber } from '../../../common/records/renumber.ts';
+import type { RecordError, ValidationResult, ValidationRules, ValidBatches } from '../../../common/records/validate.ts';
 import type { LogConfig } from '../base/log-config.ts';
 import type { VerificationGuard } from '../producers/transaction-verification.ts';
 
@@ -112,7 +113,7 @@ export function leaderRules(
   rules.origin = options.origin;
   rules.maxMessageBytes = config.maxMessageBytes;
   rules.maxRecordBytes = config.maxRecordBytes ?? Infinity;
-  rules.validatesRecords = config.validatesRecords === true;
+  rules.validatesRecords = config.validatesRecords && options.origin === 'client';
   rules.delaysDelivery = config.delaysDelivery === true || config.queue !== undefined;
   rules.isQueue = config.queue !== undefined;
   rules.segmentBytes = config.segmentBytes;
@@ -130,8 +131,23 @@ export function applyTimestampType({ timestampType }: LogConfig, bytes: Buffer, 
   for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) setAppendTime(bytes, at, nowMs);
 }
 
-/** Returns `sent` unchanged, unless the topic requires another codec. */
-export function applyCompression(
+/** Returns `sent` unchanged, unless its records must be renumbered or the topic requires another codec. */
+export function batchesToStore(
+  config: Pick<LogConfig, 'compression' | 'maxMessageBytes'>,
+  sent: Buffer,
+  valid: ValidBatches,
+  maxUncompressedBytes?: number,
+): StoredBatches {
+  if (!valid.isMisnumbered) return applyCompression(config, sent, maxUncompressedBytes);
+  const { compression, maxMessageBytes } = config;
+  // Only clients' batches are renumbered, and a client sends exactly one.
+  const bytes = renumber(sent, 0, compression === 'producer' ? valid : compression, maxUncompressedBytes);
+  if (bytes.length <= maxMessageBytes) return { ok: true, bytes };
+  const message = `the batch has ${bytes.length} bytes with corrected offsets, more than max.message.bytes=${maxMessageBytes}`;
+  return rejectAppend(ErrorCode.MESSAGE_TOO_LARGE, message);
+}
+
+function applyCompression(
   { compression, maxMessageBytes }: Pick<LogConfig, 'compression' | 'maxMessageBytes'>,
   sent: Buffer,
   maxUncompressedBytes?: number,

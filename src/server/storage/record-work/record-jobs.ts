@@ -9,7 +9,7 @@ import { recompress } from '../../../common/records/recompress.ts';
 import { type ValidationResult, type ValidationRules, validateBatches } from '../../../common/records/validate.ts';
 import { memoryLimits } from '../../system/process/memory-limits.ts';
 import type { LogConfig } from '../base/log-config.ts';
-import { type AppendRejected, applyCompression } from './prepare-append.ts';
+import { type AppendRejected, batchesToStore } from './prepare-append.ts';
 
 export type RecordJob = PrepareJob | SearchJob | UnpackJob;
 
@@ -41,12 +41,14 @@ export interface TimestampedOffset {
 }
 
 export interface JobResult {
-  /** The batch in another codec. */
+  /** The batch in another codec, or with corrected offsets. */
   readonly converted?: Uint8Array;
   readonly valid?: ValidationResult;
+  /** The batch must be compressed again, which the caller's estimate does not cover. Run the job without a limit. */
+  readonly exceedsEstimate?: boolean;
   /** The batch header, which validation may have corrected. */
   readonly header?: Uint8Array;
-  /** Why a valid batch cannot be stored in the topic's codec. */
+  /** Why a valid batch cannot be stored after its conversion. */
   readonly refusal?: AppendRejected;
   readonly found?: TimestampedOffset;
   readonly threadMs?: number;
@@ -60,15 +62,24 @@ export function runJob(job: RecordJob, maxUncompressedBytes?: number): JobResult
   const batch = asBuffer(job.batch);
   if (job.kind === 'unpack') return { converted: recompress(batch, 0, CODECS.none, undefined, job.maxBytes) };
   if (job.kind === 'search') return search(batch, job, maxUncompressedBytes);
-  return prepare(batch, job, maxUncompressedBytes ?? memoryLimits().decompressedBatchBytes);
+  return prepare(batch, job, maxUncompressedBytes);
 }
 
-function prepare(batch: Buffer, { rules, compression }: PrepareJob, maxUncompressedBytes: number): JobResult {
+function prepare(batch: Buffer, { rules, compression }: PrepareJob, estimatedBytes: number | undefined): JobResult {
+  const maxUncompressedBytes = estimatedBytes ?? memoryLimits().decompressedBatchBytes;
   const valid = validateBatches(batch, { ...rules, maxUncompressedBytes });
   if (!valid.ok) return { valid };
+  if (valid.isMisnumbered && valid.codec !== CODECS.none && estimatedBytes !== undefined)
+    return { valid, exceedsEstimate: true };
   const header = new Uint8Array(batch.subarray(0, BATCH_HEADER_BYTES));
-  if (compression === 'producer' || compression.codec === valid.codec) return { valid, header };
-  const stored = applyCompression({ compression, maxMessageBytes: rules.maxMessageBytes }, batch, maxUncompressedBytes);
+  const keepsCodec = compression === 'producer' || compression.codec === valid.codec;
+  if (keepsCodec && !valid.isMisnumbered) return { valid, header };
+  const stored = batchesToStore(
+    { compression, maxMessageBytes: rules.maxMessageBytes },
+    batch,
+    valid,
+    maxUncompressedBytes,
+  );
   return stored.ok ? { valid, header, converted: stored.bytes } : { valid, header, refusal: stored };
 }
 

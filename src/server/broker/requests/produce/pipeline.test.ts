@@ -102,7 +102,7 @@ test('expensive record work runs before the append, which uses its result', asyn
   const { log } = broker.partitions[0];
   log.setConfig({ ...log.config, compression: { codec: 1 } });
   context.mock.method(BatchPreparer.prototype, 'prepare', async (batches, { onLaterWork, produceVersion }) => {
-    assert.deepEqual([batches.length, produceVersion], [1, 12]);
+    assert.deepEqual([batches.length, produceVersion], [2, 12]);
     onLaterWork(1);
     return new Map([[batches[0].records, { config: log.config, valid: rejected('MESSAGE_TOO_LARGE') }]]);
   });

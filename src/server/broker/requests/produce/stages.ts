@@ -146,7 +146,7 @@ export const recompress: Stage = {
   },
 };
 
-/** Undefined if the broker needs only the batch headers, as it does by default. */
+/** Undefined if the broker needs only the batch headers. */
 function costlyBatchesOf(operation: ProduceOperation): CostlyBatch[] | undefined {
   let batches: CostlyBatch[] | undefined;
   for (const write of operation.writes) {
