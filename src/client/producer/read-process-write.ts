@@ -60,6 +60,8 @@ export async function readProcessWrite<Batch extends { readonly byteLength: numb
   // Batches that failed together are retried in one transaction each, so that the loop fails on the batch that caused
   // the error.
   let singleBatches = 0;
+  // The group withholds its offsets, and so the first batch, while a transaction from before a crash is open.
+  loop.transactions.prepare();
   for await (const batch of loop.batches) {
     failure = await processFrom(batch, singleBatches > 0 ? 1 : MAX_FILL_BATCHES, loop);
     if (failure === undefined) {

@@ -59,6 +59,8 @@ export class Transactions {
   readonly #clock: Clock;
   readonly timeoutMs: number;
   #beganMs = 0;
+  #sequence = 0;
+  #initializing: Promise<void> | undefined;
   #state: 'idle' | 'beginning' | 'open' | 'ending' = 'idle';
   /** The first failure of a record in the open transaction. */
   #failure: SluiceError | undefined;
@@ -97,6 +99,20 @@ export class Transactions {
         remedy: 'Send them in the function that you pass to transaction().',
       });
     }
+  }
+
+  /** Identifies the open transaction among those of this producer. */
+  get sequence(): number {
+    return this.#sequence;
+  }
+
+  /** CLIENT_CLOSED or NO_TRANSACTION, unless the transaction with this `sequence` is still open. */
+  errorIfEnded(sequence: number): SluiceError | undefined {
+    if (this.#isAbandoned) return clientClosed();
+    if (this.isOpen && sequence === this.#sequence) return undefined;
+    return new SluiceError('NO_TRANSACTION', 'this transaction has already ended', {
+      remedy: 'Await all work in the function that you pass to transaction() or process().',
+    });
   }
 
   /** Call when a batch has failed. The transaction cannot commit then, so the remaining batches are not sent. */
@@ -183,7 +199,7 @@ export class Transactions {
     if (this.#isAbandoned) throw clientClosed();
     this.#state = 'beginning';
     try {
-      if (this.#session.needsIdentity) await this.#session.initialize();
+      if (this.#session.needsIdentity) await this.#initialize();
       if (this.#isAbandoned) throw clientClosed();
     } catch (error) {
       this.#end();
@@ -193,7 +209,24 @@ export class Transactions {
     this.#isUsed = false;
     this.#beganMs = this.#clock.monotonicMs();
     this.#sender.beginTransaction(this.#session.begin());
+    this.#sequence++;
     this.#state = 'open';
+  }
+
+  /**
+   * Gets the producer's identity ahead of the first transaction, which aborts one that a crashed predecessor has left open. If
+   * that fails, `begin` tries again and reports the error.
+   */
+  prepare(): void {
+    if (this.#state === 'idle' && !this.#isAbandoned && this.#session.needsIdentity)
+      this.#initialize().catch(() => undefined);
+  }
+
+  #initialize(): Promise<void> {
+    this.#initializing ??= this.#session.initialize().finally(() => {
+      this.#initializing = undefined;
+    });
+    return this.#initializing;
   }
 
   /** Waits until all records are written, and commits. If a record has failed, aborts and rejects with TRANSACTION_ABORTED. */

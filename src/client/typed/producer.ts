@@ -86,7 +86,10 @@ export interface SendSettings {
   readonly signal?: AbortSignal;
 }
 
-/** Sends records and commits offsets that become visible together, when the transaction commits. */
+/**
+ * Sends records and commits offsets that become visible together, when the transaction commits. Once the transaction has ended,
+ * its methods fail with NO_TRANSACTION.
+ */
 export interface Transaction<K, V> {
   /** Sends a record in this transaction, and resolves when it is acknowledged. */
   send(record: OutgoingRecord<K, V>, settings?: SendSettings): Promise<Receipt>;
@@ -158,9 +161,13 @@ export class Producer<K, V> implements AsyncDisposable {
    * Sends a record and resolves when it is acknowledged, first waiting for buffer space if necessary. Rejects with
    * SERIALIZATION_FAILED, RECORD_TOO_LARGE, BUFFER_FULL, DELIVERY_TIMED_OUT or a broker error. If the signal is
    * aborted, rejects with ABORTED, and the error message says whether the record was already sent and may still be
-   * written.
+   * written. With a `transactionalId`, it rejects with NO_TRANSACTION, as do `sendAll` and `write`: see `transaction`.
    */
   send(record: OutgoingRecord<K, V>, settings?: SendSettings): Promise<Receipt> {
+    return this.#isTransactional ? Promise.reject(outsideTransaction('send')) : this.#send(record, settings);
+  }
+
+  #send(record: OutgoingRecord<K, V>, settings: SendSettings | undefined): Promise<Receipt> {
     let call: AbortableSend | undefined;
     const sent = new Promise<Receipt>((resolve, reject) => {
       rejectDryRun('send', settings);
@@ -179,7 +186,11 @@ export class Producer<K, V> implements AsyncDisposable {
    * Sends records and resolves with their receipts, in the same order, when all are acknowledged. Records for one partition
    * keep their order. If some fail, it rejects with the first error, but only after every record has succeeded or failed.
    */
-  async sendAll(records: Iterable<OutgoingRecord<K, V>>, settings?: SendSettings): Promise<Receipt[]> {
+  sendAll(records: Iterable<OutgoingRecord<K, V>>, settings?: SendSettings): Promise<Receipt[]> {
+    return this.#isTransactional ? Promise.reject(outsideTransaction('sendAll')) : this.#sendAll(records, settings);
+  }
+
+  async #sendAll(records: Iterable<OutgoingRecord<K, V>>, settings: SendSettings | undefined): Promise<Receipt[]> {
     rejectDryRun('sendAll', settings);
     const call = abortable(settings);
     const given = checked('records', records, iterable, 'Use send for a single record.');
@@ -223,6 +234,11 @@ export class Producer<K, V> implements AsyncDisposable {
    * partition does not exist, UNKNOWN_TOPIC_OR_PARTITION.
    */
   write(record: OutgoingRecord<K, V>, callback?: DeliveryCallback): boolean {
+    if (this.#isTransactional) throw outsideTransaction('write');
+    return this.#writeOrDefer(record, callback);
+  }
+
+  #writeOrDefer(record: OutgoingRecord<K, V>, callback: DeliveryCallback | undefined): boolean {
     if (callback !== undefined && callback !== null && typeof callback !== 'function')
       checked('callback', callback, aFunction);
     if (this.#mayPass(record)) return this.#write(record, callback);
@@ -274,41 +290,18 @@ export class Producer<K, V> implements AsyncDisposable {
   /**
    * Calls `run` in a transaction, which commits once `run` resolves and all its records are written. The transaction
    * aborts if `run` rejects or a record fails. `read_committed` consumers see either all of its records or none.
-   * Requires a `transactionalId`; a transactional producer cannot send outside a transaction.
+   * Requires a `transactionalId`. Only the object that `run` receives can send, and only until the transaction ends.
    *
    * Rejects with the error thrown by `run`, TRANSACTION_ABORTED (check `retriable` to see whether a retry may succeed),
    * PRODUCER_FENCED (another producer has the same ID) or TRANSACTION_OUTCOME_UNKNOWN.
    */
   async transaction<T>(run: (transaction: Transaction<K, V>) => Promise<T> | T): Promise<T> {
     checked('run', run, aFunction);
-    const handler = callingHandler();
-    if (handler !== undefined) return this.#transactionInHandler(handler, run);
-    return this.#producer.transactions.run(() => this.#withDeferred(() => run(this.#transactionMethods())));
-  }
-
-  #transactionInHandler<T>(
-    handler: CallingHandler,
-    run: (transaction: Transaction<K, V>) => Promise<T> | T,
-  ): Promise<T> {
     const { transactions } = this.#producer;
-    let hasEnded = false;
-    // Work that outlives a failed attempt, such as the rest of a `Promise.all`, must not write into the retry's transaction.
-    const whileOpen = <R>(call: () => Promise<R>): Promise<R> =>
-      hasEnded ? Promise.reject(transactionEnded()) : call();
-    const transaction: Transaction<K, V> = {
-      send: (record, settings) => whileOpen(() => this.send(record, settings)),
-      sendAll: (records, settings) => whileOpen(() => this.sendAll(records, settings)),
-      write: (record, callback) => {
-        if (hasEnded) throw transactionEnded();
-        return this.write(record, callback);
-      },
-      commitOffsets: (consumer) =>
-        whileOpen(() => transactions.commitOffsetsOrFail(handler.inputFrom(transactionalConsumer(consumer).core))),
-    };
+    const handler = callingHandler();
+    if (handler === undefined) return transactions.run(() => this.#withDeferred(() => run(this.#openTransaction())));
     return transactions.runInHandler(handler, () =>
-      this.#withDeferred(() => handler.unlessAbandoned(run(transaction))).finally(() => {
-        hasEnded = true;
-      }),
+      this.#withDeferred(() => handler.unlessAbandoned(run(this.#openTransaction(handler)))),
     );
   }
 
@@ -325,23 +318,36 @@ export class Producer<K, V> implements AsyncDisposable {
     handle: (batch: ReceivedBatch<InputKey, InputValue>, transaction: Transaction<K, V>) => unknown,
   ): Promise<void> {
     checked('handle', handle, aFunction);
-    const transaction = this.#transactionMethods();
     await readProcessWrite(this.#cluster, {
       transactions: this.#producer.transactions,
       consumer: transactionalConsumer(consumer).core,
       batches: transactionalConsumer<InputKey, InputValue>(consumer).storedBatches(),
-      handle: (batch) => this.#withDeferred(() => consumer.withSpan(() => handle(batch, transaction))),
+      handle: (batch) => this.#withDeferred(() => consumer.withSpan(() => handle(batch, this.#openTransaction()))),
       hasSpace: () => this.#producer.bufferedBytes < MAX_FILL_SHARE_OF_BUFFER * this.#producer.bufferLimitBytes,
     });
   }
 
-  #transactionMethods(): Transaction<K, V> {
+  /** Work that outlives its transaction, such as the rest of a failed `Promise.all`, must not write into the next one. */
+  #openTransaction(handler?: CallingHandler): Transaction<K, V> {
+    const { transactions } = this.#producer;
+    const { sequence } = transactions;
+    const whileOpen = <R>(call: () => Promise<R>): Promise<R> => {
+      const ended = transactions.errorIfEnded(sequence);
+      return ended === undefined ? call() : Promise.reject(ended);
+    };
     return {
-      send: (record, settings) => this.send(record, settings),
-      sendAll: (records, settings) => this.sendAll(records, settings),
-      write: (record, callback) => this.write(record, callback),
+      send: (record, settings) => whileOpen(() => this.#send(record, settings)),
+      sendAll: (records, settings) => whileOpen(() => this.#sendAll(records, settings)),
+      write: (record, callback) => {
+        const ended = transactions.errorIfEnded(sequence);
+        if (ended !== undefined) throw ended;
+        return this.#writeOrDefer(record, callback);
+      },
       commitOffsets: (consumer) =>
-        this.#producer.transactions.commitOffsetsOrFail(transactionalConsumer(consumer).core),
+        whileOpen(() => {
+          const { core } = transactionalConsumer(consumer);
+          return transactions.commitOffsetsOrFail(handler?.inputFrom(core) ?? core);
+        }),
     };
   }
 
@@ -474,9 +480,9 @@ function checkedRecord<R extends OutgoingRecord<unknown, unknown>>(record: R): R
   return record;
 }
 
-function transactionEnded(): SluiceError {
-  return new SluiceError('NO_TRANSACTION', 'this transaction has already ended', {
-    remedy: 'Await all work in the function that you pass to transaction().',
+function outsideTransaction(method: 'send' | 'sendAll' | 'write'): SluiceError {
+  return new SluiceError('NO_TRANSACTION', `producer.${method} cannot be used on a producer with a transactionalId`, {
+    remedy: `Call transaction.${method} on the object that transaction() or process() passes to your function. For records outside a transaction, use another producer without a transactionalId.`,
   });
 }
 

@@ -48,13 +48,13 @@ async function pipeline(
     consumer,
     producer,
     seen,
-    copy: (afterWrite: (value: number) => unknown = () => undefined) =>
+    copy: (afterWrite: (value: number, write) => unknown = () => undefined) =>
       producer.process(consumer, ({ records }, { write }) => {
         assert.equal(records.length, 1);
         const { value } = records[0]!;
         seen.push(Number(value));
         write({ topic: output, value });
-        return afterWrite(Number(value));
+        return afterWrite(Number(value), write);
       }),
     async written() {
       await writer.send({ topic: output, value: 'end' });
@@ -97,11 +97,11 @@ test('a slow handler gets one transaction per batch', async (context) => {
 
 for (const cause of ['handler', 'record'] as const) {
   test(`after a failed ${cause}, earlier batches stay committed, and the application can skip the failed batch`, async (context) => {
-    const { copy, consumer, producer, topic, output, written } = await pipeline(context, 20, { partitions: 2 });
-    const failing = copy((value) => {
+    const { copy, consumer, topic, output, written } = await pipeline(context, 20, { partitions: 2 });
+    const failing = copy((value, write) => {
       if (value !== 11) return;
       if (cause === 'handler') throw new Error('planned');
-      producer.write({ topic: output, value: 'x'.repeat(30_000) }, () => undefined);
+      write({ topic: output, value: 'x'.repeat(30_000) }, () => undefined);
     });
     await assert.rejects(failing, cause === 'handler' ? /planned/ : { code: 'TRANSACTION_ABORTED' });
     assert.equal(consumer.position({ topic, partition: 1 }), 5n);

@@ -170,15 +170,15 @@ test('transactions work when records and markers are written asynchronously', as
   const { writes, client } = await start(context);
   writes.isAutomatic = true;
   const producer = client.producer({ transactionalId: 'late', batchBytes: VALUE_BYTES, lingerMs: 0 });
-  const sendAll = (values: readonly string[]) =>
-    Promise.all(values.map((value) => producer.send({ topic: TOPIC, partition: 0, value: value.padEnd(VALUE_BYTES) })));
-  await producer.transaction(() => sendAll(['a', 'b', 'c']));
-  const aborted = producer.transaction(async () => {
-    await sendAll(['x', 'y']);
+  const sendAll = ({ send }, values: readonly string[]) =>
+    Promise.all(values.map((value) => send({ topic: TOPIC, partition: 0, value: value.padEnd(VALUE_BYTES) })));
+  await producer.transaction((transaction) => sendAll(transaction, ['a', 'b', 'c']));
+  const aborted = producer.transaction(async (transaction) => {
+    await sendAll(transaction, ['x', 'y']);
     throw new Error('abort');
   });
   await assert.rejects(aborted, /abort/);
-  await producer.transaction(() => sendAll(['d', 'e']));
+  await producer.transaction((transaction) => sendAll(transaction, ['d', 'e']));
   const consumer = client.consumer({ isolation: 'read_committed', offsetReset: 'earliest' });
   consumer.assign([{ topic: TOPIC, partition: 0 }]);
   const values: string[] = [];

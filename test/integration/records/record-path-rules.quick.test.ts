@@ -60,7 +60,7 @@ test('fetch.min.bytes counts the records that a commit makes readable', async (c
   await client.admin().createTopic({ name: topic });
   const producer = client.producer({ transactionalId: 'writer' });
   const waiting = read(0, 1000);
-  await producer.transaction(() => producer.send({ topic, value: 'x'.repeat(5000) }));
+  await producer.transaction(({ send }) => send({ topic, value: 'x'.repeat(5000) }));
   assert.ok((await waiting) > 1000);
 });
 

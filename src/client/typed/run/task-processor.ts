@@ -196,7 +196,7 @@ export class TaskProcessor<Input> {
       usedRetries: task.handled.state.failures.counted,
       isRedelivered: call?.isRedelivered ?? false,
       isOutputComplete: !task.isBatch && task.handled.state.failures.output === 'complete',
-      culprit: call?.culprit ?? (errorChain(error).some(isProducerBusy) ? 'producer' : 'input'),
+      culprit: errorChain(error).some(isProducerMisuse) ? 'producer' : (call?.culprit ?? 'input'),
     };
   }
 
@@ -276,8 +276,8 @@ export class TaskProcessor<Input> {
   }
 }
 
-function isProducerBusy(error: unknown): boolean {
-  return error instanceof SluiceError && error.code === 'TRANSACTION_IN_PROGRESS';
+function isProducerMisuse(error: unknown): boolean {
+  return error instanceof SluiceError && (error.code === 'TRANSACTION_IN_PROGRESS' || error.code === 'NO_TRANSACTION');
 }
 
 /** Guessing the kind could dead-letter good records, so the loop ends instead. */

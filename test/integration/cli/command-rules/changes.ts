@@ -57,8 +57,8 @@ export const openTransaction = (transactionalId: string) => async (site: Site) =
   await site.output(`topics create ${transactionalId}`);
   const producer = site.client.producer({ transactionalId, transactionTimeoutMs: 900_000 });
   await new Promise<void>((resolve, reject) => {
-    const stayOpen = async (): Promise<void> => {
-      await producer.send({ topic: transactionalId, value: 'open' });
+    const stayOpen = async ({ send }): Promise<void> => {
+      await send({ topic: transactionalId, value: 'open' });
       resolve();
       await once(site.closing.signal, 'abort');
     };
