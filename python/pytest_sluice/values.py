@@ -68,12 +68,7 @@ class ExploreOptions(TypedDict, total=False):
     """The timeout for each run."""
 
 
-class _WithEquivalent(TypedDict, total=False):
-    equivalentTo: str
-    """Set if this point needed no run, because the test passed at the named point."""
-
-
-class FaultPoint(_WithEquivalent):
+class FaultPoint(TypedDict):
     type: str
     replay: str
 

@@ -155,11 +155,11 @@ describe('a service with PostgreSQL', { concurrency: 4 }, () => {
     });
   }
 
-  test('equivalent points need no run, but `tried` lists the same points as in 0.3.0', async (context) => {
+  test('equivalent points and connection checks are skipped, and do not count toward maxRuns', async (context) => {
     if (requireToolchain(context, programs) === undefined) return;
     const types = POINT_TYPES.filter((type) => type !== 'crash-before-request');
-    const { tried } = await explore(
-      { topics: OPTIONS.topics, skip: { types }, maxRuns: 5, signal: context.signal },
+    const { tried, skipped } = await explore(
+      { topics: OPTIONS.topics, skip: { types }, maxRuns: 2, signal: context.signal },
       // KafkaJS has no commit timer. A commit between two statements would give each of them its own run.
       handlesEachOrder('connection check, then transaction', 'ledger', LAYOUTS[0]),
     );
@@ -168,16 +168,10 @@ describe('a service with PostgreSQL', { concurrency: 4 }, () => {
       'INSERT INTO ledger VALUES (?, now())',
     ];
     const crashAt = (statement: string) => `crash-before-request proxy-1#1 ${statement}`;
-    assert.deepEqual(
-      tried.map(({ replay, equivalentTo }) => [replay, equivalentTo]),
-      [
-        [crashAt('BEGIN'), crashAt(mark)],
-        [crashAt(`COMMIT after ${credit}`), undefined],
-        [crashAt(credit), crashAt(`COMMIT after ${credit}`)],
-        [crashAt(mark), undefined],
-        [crashAt('SHOW timezone'), undefined],
-      ],
-    );
+    assert.deepEqual(tried.map(({ replay }) => replay).sort(), [crashAt(`COMMIT after ${credit}`), crashAt(mark)]);
+    const reasonAt = (statement: string) => skipped.find(({ replay }) => replay === crashAt(statement))!.reason;
+    for (const statement of ['BEGIN', credit]) assert.match(reasonAt(statement), /passed at an equivalent point/);
+    assert.match(reasonAt('SHOW timezone'), /sets up or checks a connection/);
   });
 
   for (const [index, [handler, effect, expected]] of HANDLERS.entries()) {

@@ -14,7 +14,6 @@ import type { Output } from '../explore/report/search-progress.ts';
 import { type Language, SYNTAXES } from '../explore/report/syntax.ts';
 import { type RunResult, withoutReset } from '../explore/run.ts';
 import { loopbackDelivery } from '../explore/turns.ts';
-import { COMMON_FAILED_CALL_TYPES } from '../faults/point.ts';
 import { addressesOf, type ControlServer, serveCalls } from './call-server.ts';
 import { type ControlCalls, controlCalls, only, withOptions } from './control-calls.ts';
 import { type ControlledCluster, controlledCluster } from './controlled-cluster.ts';
@@ -82,9 +81,6 @@ class RemoteSearch {
   constructor(cluster: TestClusterOptions, options: SearchOptions, style: Pick<Output, 'isTerminal' | 'syntax'>) {
     const frontEnd: FrontEnd = {
       ...style,
-      defaultInclude: COMMON_FAILED_CALL_TYPES,
-      // Java and Python pools send many of them, depending on timing.
-      triesSessionStatements: false,
       write: (text) => {
         this.#output += text;
       },

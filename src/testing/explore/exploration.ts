@@ -3,7 +3,7 @@
 import { systemClock } from '../../common/base/clock.ts';
 import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import type { TestClusterOptions } from '../cluster-options.ts';
-import { type Point, type PointType, parsePoint, pointName } from '../faults/point.ts';
+import { type Point, parsePoint, pointName } from '../faults/point.ts';
 import { LOOPBACK } from '../node-config.ts';
 import { RunningCluster } from '../running-cluster.ts';
 import type { SearchOptions } from './explore-options.ts';
@@ -12,7 +12,6 @@ import {
   type Coverage,
   coverageReport,
   type ExploredPoint,
-  failedCallWarnings,
   gapWarnings,
   stuckWarnings,
   type UnreachedPoint,
@@ -20,7 +19,7 @@ import {
 import { type Output, SearchProgress } from './report/search-progress.ts';
 import { performRun, type RunResult, type TestBody } from './run.ts';
 import { type Outcome, type Perform, Search } from './search.ts';
-import { type SelectionOptions, selectPoints } from './search-order.ts';
+import { selectPoints } from './search-order.ts';
 
 export interface Exploration extends Coverage {
   /** Why the pass may mean less than it seems, such as a proxy that the service never used. */
@@ -30,10 +29,8 @@ export interface Exploration extends Coverage {
 }
 
 /** @internal */
-export interface FrontEnd extends Output, Pick<SelectionOptions, 'triesSessionStatements'> {
-  /** The opt-in types that this front end tries even if `include` does not list them. */
-  readonly defaultInclude: readonly PointType[];
-  warn(message: string, kind: 'unreached' | 'advice'): void;
+export interface FrontEnd extends Output {
+  warn(message: string): void;
   /** Calls `perform` when the test is ready for another run. */
   withTest(perform: (test: TestBody) => Promise<RunResult>): Promise<RunResult>;
 }
@@ -48,8 +45,6 @@ export async function runExploration(
   frontEnd: FrontEnd,
 ): Promise<Exploration> {
   const { replay, signal } = options;
-  const { triesSessionStatements } = frontEnd;
-  const include = [...frontEnd.defaultInclude, ...(options.include ?? [])];
   signal?.throwIfAborted();
   const search = new Search(performer(cluster, options, frontEnd), frontEnd.syntax, options.include ?? []);
   const progress = new SearchProgress(frontEnd, systemClock);
@@ -58,7 +53,7 @@ export async function runExploration(
   const stopListening = signal && replay === undefined ? onAbort(signal, () => progress.onStopped()) : undefined;
   try {
     const point = replay === undefined ? undefined : parsePoint(replay)!;
-    if (point === undefined) await tryAll(search, { ...options, include, triesSessionStatements }, progress, outcomes);
+    if (point === undefined) await tryAll(search, options, progress, outcomes);
     else outcomes.set(point, await search.replay(point));
   } catch (error) {
     if (signal?.aborted !== true) progress.onFailed();
@@ -67,45 +62,34 @@ export async function runExploration(
     stopListening?.();
   }
   const coverage = coverageOf(outcomes);
-  const advice = [
-    ...search.setup.warnings,
-    ...stuckWarnings(search.stuckAt),
-    ...failedCallWarnings(coverage, frontEnd.syntax),
-  ];
+  const warnings = [...search.setup.warnings, ...stuckWarnings(search.stuckAt)];
   if (options.startAt !== undefined && replay === undefined) {
-    advice.push(`this search is partial. Remove ${frontEnd.syntax.name('startAt')} to try the earlier fault points.`);
+    warnings.push(`this search is partial. Remove ${frontEnd.syntax.name('startAt')} to try the earlier fault points.`);
   }
   try {
-    const gaps = gapWarnings(coverage, frontEnd.syntax);
+    warnings.unshift(...gapWarnings(coverage, frontEnd.syntax));
     const effort = `${search.runs} ${search.runs === 1 ? 'run' : 'runs'}, ${progress.elapsed}`;
     const report = coverageReport(coverage, effort, search.setup.notes);
     progress.print(report);
-    for (const warning of gaps) frontEnd.warn(warning, 'unreached');
-    return { ...coverage, warnings: [...gaps, ...advice], report };
+    return { ...coverage, warnings, report };
   } finally {
-    for (const warning of advice) frontEnd.warn(warning, 'advice');
+    for (const warning of warnings) frontEnd.warn(warning);
   }
 }
 
-async function tryAll(
-  search: Search,
-  options: SelectionOptions,
-  progress: SearchProgress,
-  outcomes: Map<Point, Outcome>,
-) {
+async function tryAll(search: Search, options: SearchOptions, progress: SearchProgress, outcomes: Map<Point, Outcome>) {
   const { maxRuns = DEFAULT_MAX_RUNS } = options;
   const baseline = await search.baseline();
-  const { listed, points, excluded } = selectPoints(baseline, options, search.syntax);
-  const overLimit = { unreached: `${search.syntax.name('maxRuns')} is ${maxRuns}` };
-  for (const point of listed) outcomes.set(point, overLimit);
+  const { points, excluded } = selectPoints(baseline, options, search.syntax);
   for (const [point, skipped] of excluded) outcomes.set(point, { skipped });
-  const withinLimit = new Set(listed.filter((point) => !excluded.has(point)).slice(0, maxRuns));
-  const planned = points.filter((point) => withinLimit.has(point));
-  for (const [done, point] of planned.entries()) {
-    const outcome = search.knownOutcome(point);
+  let attempts = 0;
+  for (const [done, point] of points.entries()) {
+    let outcome = search.knownOutcome(point);
+    if (typeof outcome !== 'object' && ++attempts > maxRuns)
+      outcome = { unreached: `${search.syntax.name('maxRuns')} is ${maxRuns}` };
     if (outcome === undefined) {
-      const ahead = planned.slice(done + 1);
-      const runsLeft = 1 + ahead.filter((each) => !baseline.redundancies.coveredBy.has(pointName(each))).length;
+      const ahead = points.slice(done + 1).filter((each) => !baseline.redundancies.coveredBy.has(pointName(each)));
+      const runsLeft = 1 + Math.min(ahead.length, maxRuns - attempts);
       progress.onPoint(point, { done, total: points.length, runsLeft });
     }
     outcomes.set(point, outcome ?? (await search.try(point)));
@@ -139,7 +123,6 @@ function coverageOf(outcomes: ReadonlyMap<Point, Outcome>): Coverage {
   for (const [point, outcome] of outcomes) {
     const named = { ...point, replay: pointName(point) };
     if (outcome === 'passed') tried.push(named);
-    else if ('equivalentTo' in outcome) tried.push({ ...named, ...outcome });
     else if ('skipped' in outcome) skipped.push({ ...named, reason: outcome.skipped });
     else unreached.push({ ...named, reason: outcome.unreached });
   }

@@ -26,8 +26,8 @@ export interface SearchOptions {
   /** Fault points to leave out. They are reported as skipped. */
   readonly skip?: SkippedPoints;
   /**
-   * Opt-in types of fault points, which fail a call through `run.proxy` while the service keeps running: `fail-request`,
-   * `disconnect-request`, `lose-request-response` and `http-error`. `replay` works without this option.
+   * Pass `['http-error']` to make proxied HTTP requests fail with status 503 too. For a listed type of failed call, a test
+   * that fails after the service has written a dead letter counts as a failure instead of a warning.
    */
   readonly include?: readonly PointType[];
   /**

@@ -10,9 +10,8 @@ import { withoutReset } from './run.ts';
 
 /**
  * Runs a test without faults, then once per fault point: a redelivery, a lost response, a rebalance, a lagging partition,
- * a failed send, a zombie or a service crash. Rejects with the first test error that a replay confirms,
+ * a failed send or proxied call, a zombie or a service crash. Rejects with the first test error that a replay confirms,
  * annotated with what happened and how to replay it. Prints its progress and coverage to standard error.
- * Use the `include` option to fail database and HTTP calls as well.
  *
  * ```ts
  * await explore({ topics: ['orders'] }, async (cluster) => { ... });
@@ -25,12 +24,7 @@ export async function explore(options: ExploreOptions, test: ExploredTest): Prom
     isTerminal: process.stderr.isTTY === true && !process.env['CI'],
     syntax: SYNTAXES.javascript,
     write: (text) => void process.stderr.write(text),
-    // A failed call can fail the test of a correct service, such as one that makes a best-effort call.
-    defaultInclude: [],
-    triesSessionStatements: true,
-    // Some suites fail on any call of console.warn, and rely on it to mean that points were not reached.
-    warn: (message, kind) =>
-      kind === 'unreached' ? console.warn(`WARNING: ${message}`) : process.stderr.write(`WARNING: ${message}\n`),
+    warn: (message) => console.warn(`WARNING: ${message}`),
     withTest: (perform) => perform((cluster, run) => test(withoutReset(testCluster(cluster)), run)),
   });
 }

@@ -1,21 +1,13 @@
 /** Selects and orders the fault points of the undisturbed run that `explore` will try. */
 
 import { SluiceError } from '../../common/base/errors.ts';
-import { FAILED_CALL_TYPES, POINT_TYPES, type Point, parsePoint, pointName } from '../faults/point.ts';
+import { POINT_TYPES, type Point, parsePoint, pointName } from '../faults/point.ts';
 import type { SearchOptions } from './explore-options.ts';
 import { isBoilerplate } from './proxy/statement-kinds.ts';
-import { NOT_INCLUDED } from './report/coverage.ts';
 import type { Syntax } from './report/syntax.ts';
 import type { RunResult } from './run.ts';
 
-export interface SelectionOptions extends SearchOptions {
-  /** Whether statements that only set up or check a connection get crashes and zombies. They never get failed calls. */
-  readonly triesSessionStatements: boolean;
-}
-
 export interface Selection {
-  /** Every point, in the order in which the result lists them. */
-  readonly listed: readonly Point[];
   /** The points to try, in order. Redundant points follow those that they are equivalent to. */
   readonly points: readonly Point[];
   /** With their reasons. */
@@ -24,26 +16,26 @@ export interface Selection {
 
 export function selectPoints(
   { points: passed, redundancies }: RunResult,
-  options: SelectionOptions,
+  options: SearchOptions,
   syntax: Syntax,
 ): Selection {
   const { skip: { groups = [], types = [] } = {}, include = [], startAt } = options;
   const isOfSkippedGroup = ({ group }: Point) => group !== undefined && groups.includes(group);
   const lags = lagsOf(passed.filter((point) => !isOfSkippedGroup(point)));
-  const listed = inSearchOrder([...passed.filter(({ type }) => !type.startsWith('lag-')), ...lags]);
+  const all = inSearchOrder([...passed.filter(({ type }) => !type.startsWith('lag-')), ...lags]);
   // The first failure is the one reported, and the application's own statements say more than a BEGIN.
   const rank = (point: Point) => {
     if (point.request !== undefined && isBoilerplate(point.request.summary)) return 2;
     return Number(redundancies.coveredBy.has(pointName(point)));
   };
-  const all = [...listed].sort((left, right) => compareTypes(left, right) || rank(left) - rank(right));
+  all.sort((left, right) => compareTypes(left, right) || rank(left) - rank(right));
   const start = startAt === undefined ? 0 : startIndex(all, parsePoint(startAt)!);
   const whyExcluded = (point: Point, index: number): string | undefined => {
     const { type } = point;
     if (isOfSkippedGroup(point) || types.includes(type)) return 'excluded by the skip option';
-    if (FAILED_CALL_TYPES.includes(type) && !include.includes(type)) return NOT_INCLUDED;
+    // Only the test's author knows whether the real server can respond with status 503.
+    if (type === 'http-error' && !include.includes(type)) return `opt-in; pass ${syntax.option('include', [type])}`;
     if (index < start) return `before ${syntax.name('startAt')}`;
-    if (options.triesSessionStatements && !FAILED_CALL_TYPES.includes(type)) return undefined;
     return redundancies.sessionPoints.has(pointName(point))
       ? 'the statement only sets up or checks a connection'
       : undefined;
@@ -53,7 +45,7 @@ export function selectPoints(
     const reason = whyExcluded(point, index);
     if (reason !== undefined) excluded.set(point, reason);
   }
-  return { listed, points: all.filter((point) => !excluded.has(point)), excluded };
+  return { points: all.filter((point) => !excluded.has(point)), excluded };
 }
 
 /** If this search does not have the request, as can happen with a poll, its type starts over. */

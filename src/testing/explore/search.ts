@@ -11,12 +11,8 @@ import type { PlanOptions } from './run-plan.ts';
 
 export type Perform = (run: Pick<PlanOptions, 'target' | 'commitDelayMs' | 'isProbe'>) => Promise<RunResult>;
 
-/** `equivalentTo` names the point at which the test has passed instead. The other strings are reasons. */
-export type Outcome =
-  | 'passed'
-  | { readonly equivalentTo: string }
-  | { readonly skipped: string }
-  | { readonly unreached: string };
+/** The strings are reasons. */
+export type Outcome = 'passed' | { readonly skipped: string } | { readonly unreached: string };
 
 const MAX_CONFIRMATIONS = 4;
 /** A test that fails by timing out is slow, so it may get only one replay. */
@@ -62,7 +58,7 @@ export class Search {
     if (this.#passed.has(name)) return 'passed';
     const equivalents = new Set([name]);
     for (const each of equivalents) {
-      if (this.#passed.has(each)) return { equivalentTo: each };
+      if (this.#passed.has(each)) return { skipped: 'the test passed at an equivalent point' };
       equivalents.add(coveredBy.get(each) ?? each);
     }
     return point.type === 'zombie' ? this.#ofZombies : undefined;

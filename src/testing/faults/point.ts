@@ -56,14 +56,13 @@ export const POINT_TYPES = [
 
 export type PointType = (typeof POINT_TYPES)[number];
 
-/** The failures that any server can cause. Only the test's author knows whether a server can respond with status 503. */
-export const COMMON_FAILED_CALL_TYPES: readonly PointType[] = [
+/** A proxied call fails, and the service keeps running. */
+export const FAILED_CALL_TYPES: readonly PointType[] = [
   'fail-request',
   'disconnect-request',
   'lose-request-response',
+  'http-error',
 ];
-/** A proxied call fails, and the service keeps running. */
-export const FAILED_CALL_TYPES: readonly PointType[] = [...COMMON_FAILED_CALL_TYPES, 'http-error'];
 export const REQUEST_POINT_TYPES: readonly PointType[] = ['crash-before-request', ...FAILED_CALL_TYPES, 'zombie'];
 
 /** `subject` is the record or request. */

@@ -11,10 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { Kafka, logLevel } from '../../../src/client/kafkajs/index.ts';
 import type { RecordHandler } from '../../../src/client/typed/handler-runner.ts';
-import { runExploration } from '../../../src/testing/explore/exploration.ts';
-import { SYNTAXES } from '../../../src/testing/explore/report/syntax.ts';
 import { loopbackDelivery } from '../../../src/testing/explore/turns.ts';
-import { COMMON_FAILED_CALL_TYPES, POINT_TYPES } from '../../../src/testing/faults/point.ts';
+import { POINT_TYPES } from '../../../src/testing/faults/point.ts';
 import {
   type ExploredTest,
   type ExploreOptions,
@@ -22,7 +20,6 @@ import {
   type ProxyAddress,
   type TestCluster,
 } from '../../../src/testing/index.ts';
-import { testCluster } from '../../../src/testing/test-cluster.ts';
 import { codePath } from '../../harness/system/paths.ts';
 import { runProgram } from '../../harness/system/program.ts';
 
@@ -274,12 +271,12 @@ describe('explore', { concurrency: 4 }, () => {
     assert.match(warnings.join(), /made no progress until explore restarted it/);
   });
 
-  test('a search that fails no proxied call warns, and names the option that finds a swallowed error', async () => {
+  test('a swallowed error is found by default, and a best-effort call passes with skip', async () => {
     const swallows = charges((proxy) => charge(proxy).catch(() => undefined));
-    const options = { ...TOPICS, skip: { types: POINT_TYPES.filter((type) => !type.includes('-request')) } };
-    const { warnings } = await explore(options, swallows);
-    const [, list] = /calls were not tested.* pass \{ include: (.*) \}/.exec(warnings.join())!;
-    await assert.rejects(explore({ ...options, include: JSON.parse(list) }, swallows), { replay: /^fail-request / });
+    const others = POINT_TYPES.filter((type) => !type.includes('-request'));
+    await assert.rejects(explore({ ...TOPICS, skip: { types: others } }, swallows), { replay: /^fail-request / });
+    const types = [...others, 'fail-request', 'disconnect-request', 'lose-request-response'];
+    assert.deepEqual(await passes({ skip: { types } }, swallows), ['crash-before-request proxy-1#1 POST /charges']);
   });
 
   test('a dead-lettered record gets a warning if its fault is a default, and fails the test if it is included', async () => {
@@ -287,13 +284,7 @@ describe('explore', { concurrency: 4 }, () => {
       charge(proxy).catch(() => cluster.client().producer().send({ topic: 'bills', value: 'failed' })),
     );
     const options = { ...TOPICS, skip: { types: POINT_TYPES.filter((type) => !/^(fail|lose)-request/.test(type)) } };
-    const { warnings } = await runExploration(TOPICS, options, {
-      defaultInclude: COMMON_FAILED_CALL_TYPES,
-      syntax: SYNTAXES.python,
-      write: () => undefined,
-      warn: () => undefined,
-      withTest: (perform) => perform((cluster, run) => diverts(testCluster(cluster), run)),
-    });
+    const { warnings } = await explore(options, diverts);
     assert.match(warnings.join(), /wrote to bills, which may be a dead-letter topic/);
     await assert.rejects(explore({ ...options, include: ['fail-request'] }, diverts), { actual: 0 });
   });

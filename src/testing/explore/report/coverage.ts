@@ -1,11 +1,11 @@
 /** What a search has covered, and what it has not. */
 
 import { SluiceError } from '../../../common/base/errors.ts';
-import { COMMON_FAILED_CALL_TYPES, POINT_TYPES, type Point, pointName } from '../../faults/point.ts';
+import { POINT_TYPES, type Point, pointName } from '../../faults/point.ts';
 import type { Syntax } from './syntax.ts';
 
 export interface Coverage {
-  /** The fault points at which the test passed, and those that are equivalent to them. */
+  /** The fault points at which the test passed. */
   readonly tried: readonly ExploredPoint[];
   /** The fault points that should have been tested, but were not. */
   readonly unreached: readonly UnreachedPoint[];
@@ -16,15 +16,11 @@ export interface Coverage {
 export interface ExploredPoint extends Point {
   /** The value to pass as the `replay` option. */
   readonly replay: string;
-  /** Set if this point needed no run, because the test passed at the named point, which leaves the same state. */
-  readonly equivalentTo?: string;
 }
 
 export interface UnreachedPoint extends ExploredPoint {
   readonly reason: string;
 }
-
-export const NOT_INCLUDED = 'opt-in; list the type in the include option';
 
 const MAX_REASONS = 10;
 const COLUMNS = ['tried', 'skipped', 'unreached'] as const;
@@ -37,14 +33,10 @@ export function coverageReport(coverage: Coverage, effort: string, notes: readon
     name.padEnd(width) + cells.map((cell) => String(cell).padStart(11)).join('');
   const counts = (type: string) =>
     COLUMNS.map((column) => coverage[column].filter((each) => each.type === type).length);
-  const equivalents = coverage.tried.filter(({ equivalentTo }) => equivalentTo !== undefined).length;
   return [
     `explore tried ${coverage.tried.length} of ${all.length} fault points (${effort})`,
     row('type', COLUMNS),
     ...types.map((type) => row(type, counts(type))),
-    ...(equivalents > 0
-      ? [`${equivalents} counted as tried without a run: the test passed at an equivalent point`]
-      : []),
     ...reasonLines('skipped', coverage.skipped),
     ...reasonLines('unreached', coverage.unreached),
     ...notes,
@@ -72,15 +64,6 @@ export function gapWarnings({ tried, unreached, skipped }: Coverage, syntax: Syn
   const repeatsRecord = ({ type }: Point) => type === 'lose-commit';
   const isBlind = unreached.some(repeatsRecord) && !tried.some(repeatsRecord);
   return [isBlind ? `Duplicate delivery was not tested, because ${message}\n${remedy}` : message];
-}
-
-/** A test that skips these types has made its choice, and gets no warning. */
-export function failedCallWarnings({ tried, skipped }: Coverage, syntax: Syntax): string[] {
-  const isFailedCall = ({ type }: Point) => COMMON_FAILED_CALL_TYPES.includes(type);
-  if (!skipped.some((point) => isFailedCall(point) && point.reason === NOT_INCLUDED)) return [];
-  return [
-    `Failed database and HTTP calls were ${tried.some(isFailedCall) ? 'only partly' : 'not'} tested, so a handler that swallows their errors can pass. To test them, pass ${syntax.option('include', COMMON_FAILED_CALL_TYPES)}.`,
-  ];
 }
 
 export function stuckWarnings(points: readonly Point[]): string[] {

@@ -37,8 +37,8 @@ public final class SluiceSearch {
     }
   }
 
-  /** The reason is null for a point that was tried. If it needed no run, equivalentTo names the point that did. */
-  public record Point(String type, String replay, String reason, String equivalentTo) {}
+  /** The reason is null for a point that was tried. */
+  public record Point(String type, String replay, String reason) {}
 
   public record Exploration(
       List<Point> tried, List<Point> skipped, List<Point> unreached, List<String> warnings, String report) {}
@@ -312,8 +312,7 @@ public final class SluiceSearch {
     var points = new ArrayList<Point>();
     for (Json each : step.get(status)) {
       String reason = each.get("reason").asText();
-      String equivalentTo = each.get("equivalentTo").asText();
-      points.add(new Point(each.get("type").asText(), each.get("replay").asText(), reason, equivalentTo));
+      points.add(new Point(each.get("type").asText(), each.get("replay").asText(), reason));
     }
     return points;
   }
