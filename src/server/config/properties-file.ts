@@ -1,5 +1,7 @@
 /** Parses Java's properties files, in the encodings that editors use. */
-import { SluiceError } from '../../common/base/errors.ts';
+import { isAscii, isUtf8 } from 'node:buffer';
+import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { decodeText, hasByteOrderMark } from '../system/files/text-decoding.ts';
 
 export interface Property {
   readonly name: string;
@@ -37,47 +39,37 @@ export function parseProperties(text: string): Property[] {
 const NOT_LATIN_1 = /[\u0080-\u009f]/;
 
 /**
- * Decodes a file. Java expects ISO 8859-1, but editors save UTF-8, or UTF-16 with a byte-order mark. Each line that is
- * valid UTF-8 is decoded as UTF-8, because text in ISO 8859-1 hardly ever is. Throws a SluiceError CONFIG_UNREADABLE
- * with the line for other encodings.
+ * Kafka reads ISO 8859-1, but editors save UTF-8, or UTF-16 with a byte-order mark. Text in ISO 8859-1 is hardly ever valid UTF-8.
+ * Throws a SluiceError CONFIG_UNREADABLE with the line, for other encodings and for a mix of them.
  */
 export function decodeProperties(bytes: Buffer, path: string): string {
-  const wide = decodeUtf16(bytes);
-  if (wide !== undefined) return wide;
-  const utf8 = bytes.toString('utf8');
-  if (!utf8.includes('\ufffd')) return textOnly(utf8, path);
-  // Both encodings have the same bytes for line breaks.
-  const lines = bytes.toString('latin1').split('\n');
-  const decoded = lines.map((line, index) => {
-    const asUtf8 = Buffer.from(line, 'latin1').toString('utf8');
-    if (!asUtf8.includes('\ufffd')) return asUtf8;
-    if (NOT_LATIN_1.test(line) && !/^\s*[#!]/.test(line)) {
-      throw unreadable(path, index + 1, 'contains characters that are neither UTF-8 nor ISO 8859-1');
-    }
-    return line;
-  });
-  return textOnly(decoded.join('\n'), path);
-}
-
-/** Detects UTF-16 by its byte-order mark, or by a zero byte next to the first ASCII character. */
-function decodeUtf16(bytes: Buffer): string | undefined {
-  const [first, second] = bytes;
-  if (bytes.length % 2 !== 0 || first === undefined || second === undefined) return undefined;
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return bytes.toString('utf16le');
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) {
-    return Buffer.from(bytes).swap16().toString('utf16le');
+  const isLatin1 = !isUtf8(bytes) && !hasByteOrderMark(bytes);
+  try {
+    const text = decodeText(bytes, { encoding: isLatin1 ? 'iso-8859-1' : 'utf-8' });
+    if (isLatin1) checkLatin1(bytes);
+    return text;
+  } catch (cause) {
+    throw new SluiceError('CONFIG_UNREADABLE', `${path}: ${messageOf(cause)}`, { remedy: 'Save the file as UTF-8.' });
   }
-  return undefined;
 }
 
-function textOnly(text: string, path: string): string {
-  const zero = text.indexOf('\0');
-  if (zero === -1) return text;
-  throw unreadable(path, text.slice(0, zero).split('\n').length, 'contains NUL bytes, so it is not a text file');
-}
-
-function unreadable(path: string, line: number, what: string): SluiceError {
-  return new SluiceError('CONFIG_UNREADABLE', `${path}:${line}: ${what}`, { remedy: 'Save the file as UTF-8.' });
+/** Any bytes can be read as ISO 8859-1, so another encoding would silently change a path or a password. */
+function checkLatin1(bytes: Buffer): void {
+  const lines = bytes.toString('latin1').split(/\r\n?|\n/);
+  for (const [index, line] of lines.entries()) {
+    const content = Buffer.from(line, 'latin1');
+    if (isAscii(content)) continue;
+    // A comment can be in any code page, in which a few bytes may happen to be UTF-8.
+    const isComment = /^\s*[#!]/.test(line);
+    if (isComment ? isUtf8(content) : /[^\p{ASCII}\ufffd]/u.test(content.toString('utf8'))) {
+      const other = lines.findIndex((each) => !isUtf8(Buffer.from(each, 'latin1')));
+      throw new Error(
+        `the file mixes encodings: line ${index + 1} has text in UTF-8, and line ${other + 1} has text in another`,
+      );
+    }
+    if (!isComment && NOT_LATIN_1.test(line))
+      throw new Error(`line ${index + 1} contains characters that are neither UTF-8 nor ISO 8859-1`);
+  }
 }
 
 function endsInContinuation(line: string): boolean {

@@ -220,8 +220,10 @@ describe("the console's records API", () => {
       let expected: unknown;
       const crlf = text.replaceAll('\n', '\r\n');
       const forms = [text, `${text}\n`, crlf, `\ufeff${crlf}\r\n`].map((each) => Buffer.from(each));
-      for (const form of [text, `\ufeff${crlf}\r\n`])
-        forms.push(Buffer.from(form, 'utf16le'), Buffer.from(form, 'utf16le').swap16());
+      const utf16 = (form: string) => [Buffer.from(form, 'utf16le'), Buffer.from(form, 'utf16le').swap16()];
+      forms.push(...utf16(`\ufeff${crlf}\r\n`));
+      for (const unmarked of [...utf16(text), ...utf16(`\n${text}`)])
+        await assert.rejects(importFile(unmarked, format, 'files'), { message: /UTF-16 without a byte-order mark/ });
       for (const file of forms) {
         assert.deepEqual(await importFile(file, format, 'files'), { records: 2, bytes: file.length });
         const records = (await stored('files', offset)).map(({ key, value }) => [key?.toString(), value?.toString()]);

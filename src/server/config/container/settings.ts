@@ -79,7 +79,7 @@ export class ContainerSettings {
   /** Reads a file, stripping a byte-order mark and trailing newlines. Records a problem if it cannot be read. */
   read(path: string, origin: string): string | undefined {
     try {
-      return decodeProperties(readSmallFile(path), path).replace(/^\ufeff|[\r\n]+$/g, '');
+      return decodeProperties(readSmallFile(path), path).replace(/[\r\n]+$/, '');
     } catch (error) {
       this.problems.push(`${origin}: ${messageOf(error)}`);
       return undefined;

@@ -2,19 +2,23 @@
 import { X509Certificate } from 'node:crypto';
 import { messageOf } from '../../../common/base/errors.ts';
 import { disk } from '../../system/files/disk.ts';
-import { decodeText } from '../../system/files/text-source.ts';
+import { decodeText } from '../../system/files/text-decoding.ts';
 import { storeMisconfigured } from '../object-store.ts';
 
 export type Profiles = Map<string, Map<string, string>>;
 
 const PEM_CERTIFICATE = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[^-]+-----END [A-Z\d ]+-----/g;
+/** The values in these files are ASCII, so a comment can be in any encoding. */
+const ASCII_VALUES = { fatal: false };
+const DER_SEQUENCE = 0x30;
+const DER_LONG_LENGTH = 0x80;
 
 /** A setting that is indented under `s3 =` is named `s3.NAME`. Values never appear in error messages. */
 export function parseProfiles(bytes: Buffer): Profiles {
   const profiles: Profiles = new Map();
   let profile = new Map<string, string>();
   let parent: { readonly name: string; readonly indent: number } | undefined;
-  for (const line of textOf(bytes).split(/\r\n?|\n/)) {
+  for (const line of decodeText(bytes, ASCII_VALUES).split(/\r\n?|\n/)) {
     const section = /^\s*\[([^\]]*)\]/.exec(line)?.[1];
     const [, name, text] = /^\s*([\w.-]+)\s*[=:](.*)$/s.exec(line) ?? [];
     if (section !== undefined) {
@@ -39,7 +43,7 @@ export function parseProfiles(bytes: Buffer): Profiles {
 }
 
 export function readToken(path: string, what: string): string {
-  const token = textOf(readFile(path, what)).trim();
+  const token = textOf(readFile(path, what), path).trim();
   if (/^[ -~]+$/.test(token)) return token;
   throw storeMisconfigured(
     `${path} does not contain ${what}`,
@@ -50,7 +54,8 @@ export function readToken(path: string, what: string): string {
 /** Returns the certificates as PEM, because Node silently ignores other formats. */
 export function readAuthorities(path: string): Buffer {
   const bytes = readFile(path, 'the certificates in AWS_CA_BUNDLE');
-  const blocks = textOf(bytes)
+  const isDer = bytes[0] === DER_SEQUENCE && bytes[1]! >= DER_LONG_LENGTH;
+  const blocks = (isDer ? '' : textOf(bytes, path))
     .match(PEM_CERTIFICATE)
     ?.map((block) => block.replace(/\s*[\r\n]\s*/g, '\n'));
   try {
@@ -61,12 +66,11 @@ export function readAuthorities(path: string): Buffer {
   }
 }
 
-function textOf(bytes: Buffer): string {
+function textOf(bytes: Buffer, path: string): string {
   try {
-    return decodeText(bytes);
-  } catch {
-    // Do not rethrow, because the error would quote the line. All values that matter are ASCII.
-    return bytes.toString('latin1');
+    return decodeText(bytes, ASCII_VALUES);
+  } catch (cause) {
+    throw storeMisconfigured(`${path}: ${messageOf(cause)}`, 'Save the file as UTF-8.', cause);
   }
 }
 

@@ -178,6 +178,9 @@ test('profile and token files are parsed regardless of encoding and formatting v
   assert.equal(readToken(file('wide', Buffer.from('\ufeffa.b\r\n', 'utf16le')), 'a token'), 'a.b');
   for (const content of ['', 'secret\nsecret'])
     assert.throws(() => readToken(file('bad', content), 'a token'), /bad does not contain a token$/);
+  const unmarked = file('unmarked', Buffer.from('a.b', 'utf16le'));
+  for (const read of [() => readToken(unmarked, 'a token'), () => readAuthorities(unmarked)])
+    assert.throws(read, /unmarked: line 1 .* UTF-16 without a byte-order mark/);
   assert.throws(() => readAuthorities(file('key', '-----BEGIN PRIVATE KEY-----')), /contains no certificate/);
 });
 

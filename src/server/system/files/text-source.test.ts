@@ -3,7 +3,8 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { makeTemporaryDirectory } from './temporary-directory.ts';
-import { decodeText, readTextLines, toUtf8 } from './text-source.ts';
+import { decodeText, toUtf8 } from './text-decoding.ts';
+import { readTextLines } from './text-source.ts';
 
 const MARK = Buffer.from([0xef, 0xbb, 0xbf]);
 const TEXT = 'Grüße, 世界 🙂\n';
@@ -14,13 +15,12 @@ function utf16(text: string, { mark = true, isBigEndian = false } = {}): Buffer 
 }
 
 describe('decodeText', () => {
-  it('decodes UTF-8 and UTF-16 with and without a byte-order mark', () => {
+  it('decodes UTF-8, and what a byte-order mark names', () => {
     for (const bytes of [
       Buffer.from(TEXT),
       Buffer.concat([MARK, Buffer.from(TEXT)]),
       utf16(TEXT),
       utf16(TEXT, { isBigEndian: true }),
-      utf16(TEXT, { mark: false }),
     ]) {
       assert.equal(decodeText(bytes), TEXT);
     }
@@ -29,7 +29,13 @@ describe('decodeText', () => {
 
   it('names the line that is in another encoding', () => {
     const bytes = Buffer.from('first\nGrüße\n', 'latin1');
-    assert.throws(() => decodeText(bytes), { code: 'BAD_ENCODING', message: 'line 2 is not UTF-8: Grüße' });
+    assert.throws(() => decodeText(bytes), { code: 'BAD_ENCODING', message: 'line 2 is not UTF-8' });
+    assert.throws(() => decodeText(utf16(TEXT).subarray(0, -1)), { message: 'line 1 is not UTF-16LE' });
+  });
+
+  it('does not guess UTF-16, but names it as the cause', () => {
+    for (const isBigEndian of [false, true])
+      assert.throws(() => decodeText(utf16(TEXT, { mark: false, isBigEndian })), /UTF-16 without a byte-order mark/);
   });
 });
 
@@ -68,6 +74,11 @@ describe('readTextLines', () => {
         assert.equal(Buffer.concat(read).toString(), TEXT, `${size}`);
       }
     }
+  });
+
+  it('decodes input that is shorter than a byte-order mark', async () => {
+    assert.deepEqual(await linesOf(Buffer.of(0xfc), { encoding: 'latin1' }), ['\xc3\xbc']);
+    assert.deepEqual(await linesOf(utf16('')), []);
   });
 
   it('keeps the bytes of an incomplete byte-order mark', async () => {

@@ -3,7 +3,7 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import { disk } from '../../../server/system/files/disk.ts';
-import { decodeText } from '../../../server/system/files/text-source.ts';
+import { decodeText } from '../../../server/system/files/text-decoding.ts';
 
 export interface Profile {
   readonly brokers: string;

@@ -1,6 +1,7 @@
 /** Parses the input of `produce`: a delimiter separates the records, and each is a value, a key and a value, JSON, or a template. */
 import { SluiceError } from '../../../common/base/errors.ts';
-import { decoderOf, shownText } from '../../../server/system/files/text-source.ts';
+import { decoderOf } from '../../../server/system/files/text-decoding.ts';
+import { shownText } from '../../../server/system/files/text-source.ts';
 import type { InputRecord } from '../../inspect/record-text/input-record.ts';
 import { parseJsonRecord } from '../../inspect/record-text/json-record.ts';
 import { unescaped } from '../output/record-format.ts';
@@ -16,8 +17,6 @@ export interface RecordParser {
   readonly parse: (piece: Buffer) => InputRecord;
   /** Decides whether the input after the last delimiter is a record. Throws BAD_INPUT if it shows that the format is wrong. */
   readonly acceptsRest?: (rest: Buffer) => boolean;
-  /** True if the template ends records with something other than `--delimiter`. */
-  readonly ignoresDelimiter?: boolean;
   /** Whether the input names the topic of each record. */
   readonly namesTopics: boolean;
 }
@@ -52,9 +51,13 @@ export function createRecordParser(options: InputOptions): RecordParser {
   if (format === 'key-value')
     throw invalidArgument('--format', format, "to read such lines, use --key-separator '\\t'");
   const template = parseTemplate(format, end);
-  const ignoresDelimiter = delimiter !== undefined && !template.delimiter.equals(end);
-  const isDelimiterExact = (delimiter !== undefined && !ignoresDelimiter) || !template.delimiter.equals(NEWLINE);
-  return { ...template, isDelimiterExact, ignoresDelimiter };
+  if (delimiter !== undefined && !template.delimiter.equals(end))
+    throw invalidArgument(
+      '--delimiter',
+      delimiter,
+      'the text after the last field of --format already ends each record',
+    );
+  return { ...template, isDelimiterExact: delimiter !== undefined || !template.delimiter.equals(NEWLINE) };
 }
 
 function checkEncoding(encoding: string | undefined): void {

@@ -5,6 +5,7 @@ import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { allowRecordsUpTo } from '../../../../client/producer/options.ts';
 import { ProducerCore } from '../../../../client/producer/producer-core.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { notText } from '../../../../server/system/files/text-decoding.ts';
 import { badEncoding, textLines } from '../../../../server/system/files/text-source.ts';
 import { badInput, type InputRecord } from '../../../inspect/record-text/input-record.ts';
 import { isBlank, parseJsonRecord } from '../../../inspect/record-text/json-record.ts';
@@ -74,10 +75,14 @@ async function* readRecords(
   // Split only on LF, because CSV cells may contain both LF and CRLF.
   const delimiter = csv === undefined ? undefined : Buffer.from('\n');
   let count = 0;
-  for await (const lines of textLines(file, { delimiter, detectsUtf16: true })) {
+  let hasText = false;
+  for await (const lines of textLines(file, { delimiter })) {
     for (const line of lines) {
       count++;
       if (csv?.rows.isOpen !== true) position.line = count;
+      // The first line shows whether the file is text. A later record may contain NUL.
+      if (!hasText && line.includes(0)) throw notText();
+      hasText ||= !isBlank(line);
       const record = csv === undefined ? parseLine(line, format) : csv.parse(checkedText(line).toString('utf8'));
       if (record !== undefined) yield record;
     }
