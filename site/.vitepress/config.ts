@@ -6,7 +6,6 @@ import { checkLinks } from '../check-links.ts';
 import { markdown } from '../markdown.ts';
 import { writePages } from '../pages.ts';
 import { BASE, PAGES } from '../paths.ts';
-import { writeRedirects } from '../redirects.ts';
 import { search } from '../search.ts';
 import { readSidebar } from '../sidebar.ts';
 
@@ -25,10 +24,7 @@ export default defineConfig({
   markdown,
   // `checkLinks` replaces this check.
   ignoreDeadLinks: true,
-  buildEnd: ({ outDir }) => {
-    writeRedirects(outDir);
-    checkLinks(outDir);
-  },
+  buildEnd: ({ outDir }) => checkLinks(outDir),
   themeConfig: {
     nav: [
       { text: 'Manual', link: '/docs/', activeMatch: '^/docs/' },

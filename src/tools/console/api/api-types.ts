@@ -157,10 +157,7 @@ export interface Problem {
   readonly isEffect?: boolean;
 }
 
-/**
- * `GET /api/manual/NAME` responds with a page of the manual, such as `operations`.
- * If `?section=ANCHOR` names a section that has moved, the response is the page that has it now.
- */
+/** `GET /api/manual/NAME` responds with a page of the manual, such as `operations`. */
 export interface ManualPage {
   /** Relative to the manual's directory. */
   readonly path: string;

@@ -4,7 +4,7 @@ import { blocksOf, spansOf, withManualLinks } from './manual.ts';
 
 test('each form of reference to the manual becomes a link', () => {
   const links = withManualLinks(
-    'See docs/limits.md. (docs/runbooks/recovery.md, "Stray logs"), or "If you are locked out" in docs/security.md.',
+    'See docs/reference/limits.md. (docs/runbooks/recovery.md, "Stray logs"), or "If you are locked out" in docs/runbooks/security.md.',
   );
   assert.deepEqual(
     links.flatMap(({ href }) => href ?? []),

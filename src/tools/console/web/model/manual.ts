@@ -13,8 +13,8 @@ export type Block =
   | { readonly kind: 'list'; readonly items: readonly string[]; readonly start: number | undefined }
   | { readonly kind: 'table'; readonly rows: readonly (readonly string[])[] };
 
-/** The path of a page, with an optional heading in quotes before or after it. Brokers up to 0.6.0 name no folder. */
-const REFERENCE = /((?:"[^"]+" in )?\bdocs\/(?:\w+\/)?[\w-]+\.md(?:, "[^"]+")?)/;
+/** The path of a page, with an optional heading in quotes before or after it. */
+const REFERENCE = /((?:"[^"]+" in )?\bdocs\/\w+\/[\w-]+\.md(?:, "[^"]+")?)/;
 const INLINE = /(`[^`]+`|!?\[[^\]]+\]\([^)]+\)|\*\*[^*]+\*\*|\*\w[^*]*\*)/;
 const FENCE = /^ *```.*\n([\s\S]*?)\n *```$/m;
 const ITEM = /^ *(?:-|\d+\.) /m;

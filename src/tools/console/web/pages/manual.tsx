@@ -12,7 +12,7 @@ import { buildUrl, type Query } from '../model/url.ts';
 
 export function ManualPage({ params: { name = '' } }: { params: Query }) {
   const { section } = location.value.query;
-  const source = useResource<Source>(buildUrl(['api', 'manual', name], { section }));
+  const source = useResource<Source>(buildUrl(['api', 'manual', name]));
   const { markdown = '', path = '' } = source.data ?? {};
   useEffect(() => document.getElementById(`manual-${section}`)?.scrollIntoView(), [markdown, section]);
   const [title, ...blocks] = blocksOf(markdown);
