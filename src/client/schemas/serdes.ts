@@ -76,11 +76,6 @@ type KnownSchema<S> = S extends { readonly '~standard': { readonly types?: { rea
       : S
   : never;
 
-/** Also accepts the output type, which applications written against earlier releases send. */
-type InputOrOutput<S extends StandardSchema> = [SchemaOutput<S>] extends [SchemaInput<S>]
-  ? SchemaInput<S>
-  : SchemaInput<S> | SchemaOutput<S>;
-
 /**
  * Registers a validation library's schema as a JSON Schema. Producers accept its input type, and consumers receive its
  * output type.
@@ -90,7 +85,7 @@ export function jsonSchema<T>(
     readonly schema: KnownSchema<T>;
     readonly check?: undefined;
   },
-): T extends StandardSchema ? Serde<SchemaOutput<T>, InputOrOutput<T>> : Serde<T>;
+): T extends StandardSchema ? Serde<SchemaOutput<T>, SchemaInput<T>> : Serde<T>;
 /**
  * Creates a serde that validates against a JSON Schema. Generate `T` with `sluice schemas types`. Throws
  * INVALID_OPTION.

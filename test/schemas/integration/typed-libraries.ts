@@ -10,8 +10,9 @@ const Order = z.object({ price: z.string().transform(Number), note: z.string().d
 const ValibotOrder = v.object({ price: v.pipe(v.string(), v.transform(Number)), note: v.optional(v.string(), '') });
 
 export async function producersTakeTheInputAndConsumersGetTheOutput(): Promise<void> {
-  const serdes = [json(Order), json(ValibotOrder)];
-  [jsonSchema({ schema: Order }), jsonSchema({ schema: ValibotOrder })] satisfies typeof serdes;
+  const serdes = [json(Order), json(ValibotOrder), jsonSchema({ schema: Order }), jsonSchema({ schema: ValibotOrder })];
+  // @ts-expect-error: this is the output
+  await client.producer({ value: jsonSchema({ schema: Order }) }).send({ topic, value: Order.parse({ price: '1' }) });
   for (const value of serdes) {
     const producer = client.producer({ value });
     await producer.send({ topic, value: { price: '19.99' } });
