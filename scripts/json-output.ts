@@ -651,8 +651,6 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
     clusterId: 'string',
     controllerId: 'number',
     'controllerProblem?': 'string',
-    // An alias of `controllerProblem`, for scripts that read this name.
-    'obstacle?': 'string',
     quorum: {
       kind: 'string',
       'controllers?': ['number'],

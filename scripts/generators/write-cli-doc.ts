@@ -97,8 +97,7 @@ Delete 2 topics with all records? [y/N]
 \`\`\`
 
 - \`--yes\` skips the confirmation prompt.
-- A dry run exits with a non-zero code if the brokers would reject the change, or any part of it. A schema registry in
-  read-only mode is the exception: the dry run prints a warning and exits with 0.
+- A dry run exits with a non-zero code if the brokers would reject the change, or any part of it.
 - Commands also ask for confirmation before a config change that loses data or blocks clients, and before lowering the
   replication factor. When run from a script, they print the warnings instead.
 - Deleting or resetting a queue's group from a script also prints a warning, because finished jobs will run again.

@@ -73,6 +73,15 @@ test('schemas are registered, checked, compared, configured and deleted', async 
   ]);
   assert.equal((await schemas('mode a-value --set readonly'))[0]!['mode'], 'READONLY');
   await fails('schemas delete a-value', 1, /read-only/);
+  writeFileSync(join(cwd, 'next.avsc'), order({ name: 'tag', type: 'string', default: '' }));
+  for (const change of ['delete a-value', 'config a-value --compatibility none', 'register a-value next.avsc']) {
+    const { code, stdout, stderr } = await sluice.run(`schemas ${change} --dry-run`.split(' '));
+    assert.equal(code, 1, change);
+    assert.match(stdout + stderr, /would refuse .*a-value is in read-only mode/);
+  }
+  // Neither of these is rejected in read-only mode.
+  for (const change of ['register a-value v1.avsc', 'mode a-value --reset'])
+    await output(`schemas ${change} --dry-run`);
   assert.deepEqual(await schemas('mode a-value --reset'), [{ subject: 'a-value', mode: 'READWRITE', inherited: true }]);
   assert.deepEqual(await schemas('delete a-value latest --permanent'), [
     { subject: 'a-value', version: 2, permanent: true },

@@ -11,7 +11,7 @@ import { QuotaLimits } from '../quotas/quota-limits.ts';
 import { der, objectId, sequence } from './der.ts';
 import { certificateSubject } from './distinguished-name.ts';
 import { spellingsOf, unsignedCertificate } from './earlier-names.ts';
-import { parseMappingRules, rulesWithChangedMeaning } from './principal-mapping.ts';
+import { parseMappingRules } from './principal-mapping.ts';
 
 const NAME = '1.2.840.113549.1.9.1=#16086240782e74657374,CN=bob';
 const EARLIER = 'emailAddress=b@x.test,CN=bob';
@@ -81,13 +81,6 @@ test('hosts are compared as addresses', () => {
   assert.ok(matchesHost('10.0.0.1', '::ffff:10.0.0.1') && matchesHost('::ffff:10.0.0.0/104', '10.0.0.1'));
   assert.ok(matchesHost('fe80:0:0:0:0:0:0:1%2', 'fe80::1%eth0') && !matchesHost('fe80::1%eth1', 'fe80::1%eth0'));
   assert.ok(!matchesHost('::/0', '10.0.0.1') && !matchesHost('0.0.0.0/0', '::1') && !matchesHost('::/0', 'itself'));
-});
-
-test('mapping rules that earlier releases interpreted differently are detected', () => {
-  const changed = ['RULE:^emailAddress=(.*?),.*$/$1/', 'RULE:(.*)/$1@x/', 'RULE:CN=(.*?)/$1x/', 'RULE:^(.*)$/a\\/$1/'];
-  const rules = parseMappingRules([...changed, 'RULE:^CN=(.*?),.*/$1/L', 'DEFAULT'].join(','));
-  assert.ok(typeof rules !== 'string');
-  assert.deepEqual(rulesWithChangedMeaning(rules), changed);
 });
 
 test('a mapping rule that cannot be translated exactly from Java is rejected with the reason', () => {

@@ -85,19 +85,3 @@ function replaceAll(text: string, { search }: JavaPattern, replacement: Replacem
   }
   return result + text.slice(at);
 }
-
-/** Attributes and separators that only OpenSSL writes. */
-const EARLIER_SPELLING =
-  /\b(?:emailAddress|serialNumber|street|title|[GS]N|postalCode|description|dnQualifier)=| \\\+ /;
-
-/** Returns the rules that may map names differently than in earlier releases, which used JavaScript regex semantics. */
-export function rulesWithChangedMeaning(rules: readonly Rule[]): string[] {
-  return rules.flatMap((rule) => {
-    if (rule.kind === 'default') return [];
-    const [, pattern = '', replacement = ''] = /^RULE:((?:\\.|[^\\/])*)\/(.*)/s.exec(rule.text)!;
-    const mayStopEarly = !pattern.endsWith('$') && /\||[*+?}]\?\)*$/.test(pattern);
-    const matchesAgain = !pattern.startsWith('^') && rule.pattern.whole.test('');
-    const hasJavaSyntax = /\\[pPQAzZhae]|&&/.test(pattern) || /\\|\$[0{]/.test(replacement);
-    return mayStopEarly || matchesAgain || hasJavaSyntax || EARLIER_SPELLING.test(pattern) ? [rule.text] : [];
-  });
-}

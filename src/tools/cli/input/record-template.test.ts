@@ -178,7 +178,7 @@ test('rejects input that does not match the format', async () => {
   ] as const) {
     await assert.rejects(produce(format, input), { message }, format);
   }
-  assert.equal(createRecordParser({ format: '%v\\n', delimiter: ';' }).ignoresDelimiter, true);
+  assert.throws(() => createRecordParser({ format: '%v\\n', delimiter: ';' }), /already ends each record/);
 });
 
 test('the last record may be unterminated, and a final line break is not a record', async () => {

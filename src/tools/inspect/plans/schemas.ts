@@ -47,9 +47,9 @@ export async function planSchemaDeletion(
       ? await registry.versions(subject, { deleted: permanent })
       : [(await registry.version(subject, version, { deleted: permanent })).version];
   const what = `${version === undefined ? 'all versions' : `version ${found[0]}`} of ${subject}`;
-  const [live, readOnly, refusal] = await Promise.all([
+  const [live, readOnly, referenced] = await Promise.all([
     registry.versions(subject).catch(unlessNotFound),
-    readOnlyWarnings(registry, subject),
+    whyReadOnly(registry, subject),
     whyReferenced(registry, deletion, found),
   ]);
   const removed = { subject, what, permanent, isLive: found.some((each) => live?.includes(each)) };
@@ -65,14 +65,12 @@ export async function planSchemaDeletion(
         ? ['Serializers that look up their schema instead of registering it can no longer find it.']
         : []),
     ],
-    warnings: [
-      ...readOnly,
-      ...(harms ??
-        (removed.isLive
-          ? [`If a topic requires ${subject}, its producers can no longer write with the deleted schemas.`]
-          : [])),
-    ],
-    refusal,
+    warnings:
+      harms ??
+      (removed.isLive
+        ? [`If a topic requires ${subject}, its producers can no longer write with the deleted schemas.`]
+        : []),
+    refusal: readOnly ?? referenced,
   };
 }
 
@@ -119,14 +117,10 @@ function maySelect(subject: string, topic: string, field: 'key' | 'value', confi
   return subject.startsWith(`${topic}-`) && !subject.includes('-', topic.length + 1);
 }
 
-/**
- * This is a warning rather than a `refusal` because existing scripts rely on dry runs succeeding in read-only mode.
- * Some registries do not support modes.
- */
-export async function readOnlyWarnings(registry: RegistryClient, subject: string | undefined): Promise<string[]> {
+/** Some registries do not support modes. */
+export async function whyReadOnly(registry: RegistryClient, subject: string | undefined): Promise<string | undefined> {
   const mode = await registry.mode(subject, { defaultToGlobal: true }).catch(recoverWith(undefined));
-  if (!mode?.startsWith('READONLY')) return [];
-  return [`The change is rejected while ${subject ?? 'the registry'} is in read-only mode.`];
+  return mode?.startsWith('READONLY') ? `${subject ?? 'the registry'} is in read-only mode` : undefined;
 }
 
 async function whyReferenced(
@@ -183,7 +177,6 @@ export async function planSchemaSettings(
   return {
     action: `give ${subject ?? 'the registry'} ${changes.filter(Boolean).join(' and ')}`,
     consequences: [compatibility, mode].flatMap((value) => MEANINGS.get(value?.toUpperCase()) ?? []),
-    warnings: compatibility || normalize ? await readOnlyWarnings(registry, subject) : [],
     refusal: await whyNoSettings(registry, subject, settings),
   };
 }
@@ -198,7 +191,7 @@ async function whyNoSettings(
   if (isUnknown(compatibility, /^(NONE|(BACKWARD|FORWARD|FULL)(_TRANSITIVE)?)$/i))
     return `${compatibility} is not a compatibility level`;
   if (isUnknown(mode, /^(READWRITE|READONLY(_OVERRIDE)?|IMPORT|FORWARD)$/i)) return `${mode} is not a mode`;
-  if (compatibility || normalize) return undefined;
+  if (compatibility || normalize) return whyReadOnly(registry, subject);
   if (mode?.toUpperCase() !== 'IMPORT' || force) return undefined;
   if ((await registry.mode(subject, { defaultToGlobal: true })) === 'IMPORT') return undefined;
   const schemas = await (subject === undefined

@@ -59,8 +59,7 @@ export async function describeCluster(options: ClientOptions): Promise<void> {
     printJson({
       clusterId,
       controllerId,
-      // `obstacle` is the name that `controllerProblem` had in the first release.
-      ...(obstacle === undefined ? {} : { controllerProblem: obstacle, obstacle }),
+      ...(obstacle === undefined ? {} : { controllerProblem: obstacle }),
       quorum,
       partitions,
       brokers,

@@ -160,7 +160,6 @@ export function printPlan({ moves }: RebalancePlan, { json }: { readonly json: b
   if (json) {
     const plan = moves.map((move) => {
       const { topic, partition, replicas, target } = move;
-      // Scripts rely on `bytes` being a number.
       return {
         topic,
         partition,

@@ -8,7 +8,6 @@ import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { silentLogger } from '../../../../common/base/logging/logger.ts';
 import { systemRandom } from '../../../../common/base/random.ts';
 import { nodeTransport } from '../../../../common/network/transport.ts';
-import { parseMappingRules, rulesWithChangedMeaning } from '../../../../common/security/tls/principal-mapping.ts';
 import { outgoingSecurity } from '../../../../server/broker/authentication/outgoing-security.ts';
 import { zooKeeperTls } from '../../../../server/broker/authentication/tls-settings.ts';
 import { logDirectories } from '../../../../server/broker/log-options.ts';
@@ -53,7 +52,6 @@ export async function checkConfigFile(path: string, findings: Findings): Promise
   try {
     config = loadConfiguration({ config: path, set: [] });
     noteIgnored(config.withoutEffect(), findings);
-    checkMappingRules(config, findings);
     await checkHttpListener(config);
     await checkStart(config, { ...dependencies, stateDirectory: stateDirectory() });
     const image = storedImage(config);
@@ -72,20 +70,6 @@ export async function checkConfigFile(path: string, findings: Findings): Promise
     else findings.error(CHECK, `Sluice does not start with ${path}: ${error.message}`, error.remedy ?? START_REMEDY);
   }
   return config;
-}
-
-/** If a rule maps a certificate to a different name than before, the ACLs for the old name no longer apply to it. */
-function checkMappingRules({ given }: BrokerConfig, findings: Findings): void {
-  for (const [name, { text }] of given) {
-    const rules = name.endsWith('ssl.principal.mapping.rules') ? parseMappingRules(text) : [];
-    for (const rule of typeof rules === 'string' ? [] : rulesWithChangedMeaning(rules)) {
-      findings.warning(
-        CHECK,
-        `${name}: ${rule} works as in Kafka, and may produce different user names than earlier versions of Sluice did`,
-        'After upgrading Sluice, check the ACLs, quotas and super.users entries for these users, especially deny ACLs.',
-      );
-    }
-  }
 }
 
 async function checkHttpListener(config: BrokerConfig): Promise<void> {

@@ -64,8 +64,6 @@ test('a configuration is checked in the same way as when a broker starts', async
     return shown(findings);
   };
   assert.deepEqual(await check('node.id=3\n'), [`ok Sluice can use ${path}`]);
-  const [rule] = await check('ssl.principal.mapping.rules=RULE:^emailAddress=(.*?),.*$/$1/,DEFAULT\n');
-  assert.match(rule!, /^warning .*RULE:\^emailAddress.* may produce different user names/);
   const [policy, authorizer, ...others] = await check(
     'create.topic.policy.class.name=org.example.Policy\nauthorizer.class.name=org.example.Authorizer\n',
   );

@@ -59,18 +59,14 @@ const MAX_PENDING_REPORTS = 10_000;
 export async function produceFiles(topic: string, files: readonly string[], options: ProduceOptions): Promise<void> {
   const paths = files.length === 0 ? [STANDARD_STREAM] : files;
   const startedMs = systemClock.monotonicMs();
-  if (options.whole && options.encoding !== undefined) {
+  const hasFields = options.keySeparator !== undefined || (options.format ?? 'value') !== 'value';
+  if (options.whole && (hasFields || options.delimiter !== undefined || options.encoding !== undefined)) {
     throw new SluiceError(
       'INVALID_ARGUMENT',
-      '--encoding cannot be combined with --whole, which sends files byte for byte',
+      '--format, --key-separator, --delimiter and --encoding cannot be combined with --whole, which sends files byte for byte',
     );
   }
-  const hasFields = options.keySeparator !== undefined || (options.format ?? 'value') !== 'value';
   const parser = createRecordParser(options);
-  if (options.whole && (hasFields || options.delimiter !== undefined))
-    printMessage('--whole sends each file byte for byte, so --format, --key-separator and --delimiter are ignored');
-  else if (parser.ignoresDelimiter)
-    printMessage('--delimiter is ignored, because the text after the last field of --format ends each record');
   const isEncoded = usesSchemas(options);
   const readPlain = recordReader(topic, parser, options);
   const length = totalLength(paths);

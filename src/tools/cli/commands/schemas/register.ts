@@ -6,7 +6,7 @@ import type { SchemaReference, SchemaTypeName } from '../../../../client/schemas
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { visibleLines } from '../../../../common/base/text/visible-text.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
-import { planRegistration, readOnlyWarnings } from '../../../inspect/plans/schemas.ts';
+import { planRegistration, whyReadOnly } from '../../../inspect/plans/schemas.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { withRegistry } from '../../connection/open-registry.ts';
 import { ExitCode } from '../../exit-codes.ts';
@@ -40,10 +40,10 @@ export function registerSchema(subject: string, path: string, options: ProposalO
     }
     const targets = [...newImports, main].map((file) => ({ file: file.path, subject: file.subject }));
     const makePlan = async () => {
-      const warnings = await readOnlyWarnings(registry, subject);
+      const refusal = await whyReadOnly(registry, subject);
       // A read-only registry still returns the ID of a schema that is already registered.
-      const isKnown = warnings.length > 0 && (await proposal.isRegistered(main));
-      return { ...planRegistration(targets), warnings: isKnown ? [] : warnings };
+      const isKnown = refusal !== undefined && (await proposal.isRegistered(main));
+      return { ...planRegistration(targets), refusal: isKnown ? undefined : refusal };
     };
     if (!(await approve(options, makePlan))) return;
     for (const file of [...newImports, main]) {

@@ -14,7 +14,7 @@ import {
   planRegistration,
   planSchemaDeletion,
   planSchemaSettings,
-  readOnlyWarnings,
+  whyReadOnly,
 } from '../../../inspect/plans/schemas.ts';
 import type {
   ChangedLine,
@@ -198,7 +198,7 @@ function planOfRegistration({ schemas, params, body }: ApiRequest): Promise<Plan
   return schemas.ask(async (registry) => {
     const plan = planRegistration([{ subject }]);
     if (await registry.find(subject, schema).catch(recoverWith(undefined))) return plan;
-    return validated({ ...plan, warnings: await readOnlyWarnings(registry, subject) }, async () => {
+    return validated({ ...plan, refusal: await whyReadOnly(registry, subject) }, async () => {
       const { isCompatible } = await registry.check(subject, schema);
       if (!isCompatible) throw new SluiceError('SCHEMA_INCOMPATIBLE', `the schema is not compatible with ${subject}`);
     });
