@@ -82,8 +82,7 @@ export function packageNames(scope?: string): PackageNames {
 
 /** The ES module of an entry of `sluice`, below `dist` and without the extension. */
 export function modulePathOf(entry: string): string {
-  // Users' bundler and test runner aliases may point to this file, so its path must not change.
-  return entry === 'kafkajs' ? 'src/kafkajs/index' : `src/${FULL_ENTRIES[entry]}`;
+  return `src/${FULL_ENTRIES[entry]}`;
 }
 
 /** The fields of package.json that name the entries. `conditionsOf` gives the conditions before `require`. */

@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { startTarget } from '../harness/clients/target.ts';
-import { blocksOf } from '../harness/manual/blocks.ts';
 import { clientsDirectory, projectRoot } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
 import { findNodeClient, requireToolchain } from '../harness/system/toolchain.ts';
@@ -32,19 +31,6 @@ const TYPE_ARGUMENTS: Readonly<Record<string, string>> = {
 
 /** Sluice's type also declares `partitions`, which the error of KafkaJS has only at runtime. */
 const RESULTS_ONLY = new Set(['KafkaJSDeleteTopicRecordsError']);
-
-const EXACT_TYPES = blocksOf('reference/kafkajs-reference.md', 'TypeScript', 'text')[0]!;
-
-/** These compile with the package of Sluice 0.3.0, but not with KafkaJS. */
-const RELEASED_USES = [
-  "const config: sluice.KafkaConfig = { brokers: [], sasl: { mechanism: String('plain') } };",
-  "const member: sluice.ConsumerConfig = { groupId: 'g', maxInFlightRequests: null };",
-  'const handle = ({ message }: sluice.EachMessagePayload) => message.headers.trace;',
-  'const list = (message: sluice.KafkaMessage) => Object.entries(message.headers);',
-];
-/** The comparisons that these uses rule out for the default types. */
-const RELEASED_DIFFERENCES =
-  /^type (Passed(KafkaMessage|Batch|\w+Payload)|Returned(\w+Handler|(Kafka|Consumer|ConsumerRun)Config)) /;
 
 /** Returns the lines that do not compile. */
 function compile(directory: string, lines: readonly string[]): string[] {
@@ -106,11 +92,7 @@ describe('the package that replaces kafkajs', { concurrency: 1 }, () => {
   test('exports all kafkajs types, assignable in both directions', async (context) => {
     if (requireToolchain(context, await findNodeClient('kafkajs')) === undefined) return;
     const lines = typeComparison(join(KAFKAJS, 'types', 'index.d.ts'), 'kafkajs');
-    assert.deepEqual(compile(directory, [EXACT_TYPES, ...lines]), []);
-    assert.deepEqual(
-      compile(directory, [...lines, ...RELEASED_USES]).filter((line) => !RELEASED_DIFFERENCES.test(line)),
-      [],
-    );
+    assert.deepEqual(compile(directory, lines), []);
   });
 
   test('runs a NestJS application, and has types for NestJS and TypeScript 4.7', async (context) => {
@@ -130,17 +112,10 @@ describe('the package that replaces kafkajs', { concurrency: 1 }, () => {
     await runSuccessfully(join(app, 'node_modules', '.bin', 'tsc'), [...options, 'typed.ts'], {
       workingDirectory: app,
     });
-    writeFileSync(
-      join(app, 'exact.ts'),
-      `${EXACT_TYPES}\nexport const name = ({} as import('kafkajs').KafkaConfig).sasl?.mechanism;`,
-    );
-    await runSuccessfully(join(app, 'node_modules', '.bin', 'tsc'), [...options, 'exact.ts'], {
-      workingDirectory: app,
-    });
     // The types of NestJS have drifted, so some do not match those of KafkaJS either.
     const copy = join(app, 'node_modules', '@nestjs', 'microservices', 'external', 'kafka.interface.d.ts');
     const drifted = compile(directory, typeComparison(copy, join(KAFKAJS, 'types', 'index.js')));
-    const failed = compile(directory, [EXACT_TYPES, ...typeComparison(copy, 'kafkajs')]);
+    const failed = compile(directory, typeComparison(copy, 'kafkajs'));
     assert.ok(!drifted.some((line) => /import|Kafka(Config|Message) /.test(line)), drifted.join('\n'));
     assert.deepEqual(
       failed.filter((line) => !drifted.includes(line)),

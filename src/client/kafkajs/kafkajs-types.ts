@@ -28,7 +28,7 @@ export interface KafkaConfig {
   brokers: string[] | BrokersFunction;
   clientId?: string;
   ssl?: TlsOptions | boolean;
-  sasl?: SASLOptions | Mechanism | object;
+  sasl?: SASLOptions | Mechanism;
   connectionTimeout?: number;
   authenticationTimeout?: number;
   reauthenticationThreshold?: number;
@@ -144,8 +144,8 @@ export type RecordMetadata = {
   logStartOffset?: string;
 };
 
-/** Always has headers, because the client does not read the formats of Kafka before 0.11. */
-export type KafkaMessage = RecordBatchEntry;
+/** The same union as in KafkaJS, so that messages can be passed to its types and back. The client delivers only `RecordBatchEntry`. */
+export type KafkaMessage = MessageSetEntry | RecordBatchEntry;
 
 /** A message in a format of Kafka before 0.11. */
 export type MessageSetEntry = Omit<RecordBatchEntry, 'headers' | 'size'> & { size: number; headers?: never };
@@ -173,7 +173,7 @@ export interface ConsumerConfig {
   maxWaitTimeInMs?: number;
   retry?: RetryOptions & { restartOnFailure?: (error: Error) => Promise<boolean> };
   allowAutoTopicCreation?: boolean;
-  maxInFlightRequests?: number | null;
+  maxInFlightRequests?: number;
   readUncommitted?: boolean;
   rackId?: string;
 }

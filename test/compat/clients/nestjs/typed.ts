@@ -1,5 +1,5 @@
 /** Compiled with the TypeScript of NestJS 9. Types that it cannot read would become `any`, and accept the wrong lines. */
-import { type ConsumerConfig, type EachMessagePayload, Kafka, logLevel, Partitioners } from 'kafkajs';
+import { type ConsumerConfig, type EachMessagePayload, Kafka, type KafkaConfig, logLevel, Partitioners } from 'kafkajs';
 
 const kafka = new Kafka({ brokers: ['localhost:9092'], logLevel: logLevel.WARN });
 const config: ConsumerConfig = { groupId: 'billing' };
@@ -10,6 +10,8 @@ void kafka.consumer(config).run({
     await producer.send({ topic: 'invoices', messages: [{ value: message.value }] });
   },
 });
+
+export const mechanism = ({ sasl }: KafkaConfig) => sasl?.mechanism;
 
 // @ts-expect-error: the id is text
 kafka.consumer({ groupId: 5 });
