@@ -49,6 +49,14 @@ auth:
   # The secret sets it only in a new cluster.
   secretName: ""
 
+# Without auth.enabled, a NetworkPolicy admits clients only from the namespace of the release. The HTTP port and the
+# external listener stay reachable. With auth.enabled, there is a policy only if you set one of these values.
+networkPolicy: {}
+  # Other namespaces whose pods may use the brokers and the schema registry.
+  # allowedNamespaces: [billing]
+  # Policies add up, so set this to false if you have a stricter one of your own.
+  # enabled: true
+
 # Every broker serves a schema registry at port 8081, with the TLS and the logins of clients. It is not exposed outside of Kubernetes.
 schemaRegistry:
   enabled: false

@@ -13,6 +13,7 @@ const MISTAKES: readonly (readonly [object, RegExp])[] = [
   [{ image: { repository: '' } }, /Set image\.repository/],
   [{ replica: 3 }, /'replica' not allowed/],
   [{ rolloutController: { enabled: 'false' } }, /rolloutController/],
+  [{ networkPolicy: { allowedNamespaces: ['*'] } }, /allowedNamespaces/],
   [{ controllers: 2 }, /controllers/],
   [{ replicas: 1 }, /controllers=1/],
   [{ auth: { enabled: true, secretName: 'logins' } }, /needs tls\.enabled/],

@@ -11,6 +11,8 @@ import { rolloutControllerStarter } from './rollout-controller.ts';
 const RELEASE_WITHOUT_CONTROLLER = 'ef652a76';
 const RELEASE_WITH_CONTROLLER = '27687cb0';
 const ENABLED = '--set rolloutController.enabled=true';
+/** The released charts have no NetworkPolicy. */
+const WITH_POLICY = '--set networkPolicy.enabled=true';
 const retention = (hours: string) => `--set-json 'config={"log.retention.hours":"${hours}"}'`;
 
 it('the partition protects every pod that a rollout has not reached', async (t) => {
@@ -24,7 +26,7 @@ it('the partition protects every pod that a rollout has not reached', async (t) 
       helm install sluice ./released --set image.repository=sluice ${retention('1')}`);
     await expect(undefined, '1 1 1');
     for (const id of [0, 1, 2]) await report(id, 'ready');
-    await upgrade(`${ENABLED} ${retention('never')}`);
+    await upgrade(`${ENABLED} ${WITH_POLICY} ${retention('never')}`);
     await expect(2, '1 1 never');
     await report(0, 'down');
     await api.shell('kubectl delete pod sluice-1');
@@ -121,7 +123,7 @@ it('pending pods of the 0.4.0 chart stay protected, because they may have been r
   await api.shell(`git -C '${projectRoot}' archive --prefix released/ ${RELEASE_WITH_CONTROLLER}:deploy/helm | tar -x
     helm install sluice ./released --set image.repository=sluice ${retention('1')}`);
   await expect(2, '1 1 1');
-  await upgrade(retention('never'));
+  await upgrade(`${WITH_POLICY} ${retention('never')}`);
   await expectProtected('1 1 never');
 });
 
@@ -144,7 +146,7 @@ for (const isServerSide of [true, false]) {
     await apply('./released', '2');
     await finishRollout('1', '2');
 
-    await apply('deploy/helm', '3');
+    await apply(`deploy/helm ${WITH_POLICY}`, '3');
     assert.equal(await api.shell('kubectl get deployments,roles,rolebindings --output name'), '');
     for (const [index, retentions] of ['2 2 3', '2 3 3', '3 3 3'].entries()) {
       await expect(undefined, retentions);

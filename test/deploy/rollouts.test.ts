@@ -25,7 +25,7 @@ it('a rollout stops no pod while another is down', async (t) => {
     await run('kubectl exec sluice-0 -- sluice topics create orders --partitions 3');
     await write(0);
     cluster.forgetCreated();
-    await upgrade(retention('never'));
+    await upgrade(`--set networkPolicy.enabled=true ${retention('never')}`);
     await untilPod(2, hasFailed);
     await breakPod(0);
     await mendPod(0);

@@ -63,3 +63,9 @@ controllers={{ .Values.controllers }},tls.enabled={{ .Values.tls.enabled }},auth
 {{- define "sluice.rolloutChecksum" -}}
 {{ print (include "sluice.updateStrategy" .) (include "sluice.pod" .) | sha256sum }}
 {{- end }}
+
+{{/* Empty if there is none. With --reuse-values, the values of an older chart have no `networkPolicy`. */}}
+{{- define "sluice.hasNetworkPolicy" -}}
+{{- $policy := .Values.networkPolicy | default dict }}
+{{- if dig "enabled" (or (not .Values.auth.enabled) (hasKey $policy "allowedNamespaces")) $policy }}true{{ end }}
+{{- end }}
