@@ -268,6 +268,7 @@ class Node implements RunningNode {
     }
     await quorum.join(controller.prepareListeners(created));
     lifecycle.check();
+    directories.closeToOthers(logger);
     this.#configure(quorum.quorum);
     quorum.quorum.subscribe(() => this.#configure(quorum.quorum));
     refreshAddresses(node, quorum);

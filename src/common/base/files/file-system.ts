@@ -76,20 +76,25 @@ export interface FileSystem {
   readFile(path: string): Buffer;
   /**
    * Replaces the file atomically and durably: writes and fsyncs a temporary file, renames it and fsyncs the directory.
-   * `mode` defaults to 0o644, or 0o600 in a private directory.
+   * `mode` defaults to 0o640, or 0o600 in a private directory.
    */
   replaceFile(path: string, content: Uint8Array, mode?: number): void;
   /** Like `replaceFile`, but on the thread pool. */
   replaceFileAsync(path: string, content: Uint8Array): Promise<void>;
   /** Entries of a directory, in no particular order. Omits the regular files `.DS_Store` and `._*`, which macOS creates. */
   list(path: string): FileEntry[];
-  /** Creates a directory and its parents; does nothing if it exists. */
+  /** Creates a directory and its parents, without access for "other" accounts; does nothing if it exists. */
   makeDirectory(path: string): void;
   /**
    * Restricts the directories in `parent` whose names start with `prefix`, and their current and future files, to the
    * owner. Skips anything that this process has no permission to change.
    */
   makePrivate(parent: string, prefix: string): void;
+  /**
+   * Removes the access of "other" accounts to a directory that this process's account owns. Returns whether it changed
+   * the mode, and throws no system error. Only the real disk of a POSIX system has this method.
+   */
+  closeToOthers?(path: string): boolean;
   rename(from: string, to: string): void;
   /** Removes a file; does nothing if it is absent. */
   remove(path: string): void;

@@ -3,6 +3,7 @@
 import { assert } from '../../../common/base/assert.ts';
 import { SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
 import type { DirectoryLock, FileSystem } from '../../../common/base/files/file-system.ts';
+import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { Random } from '../../../common/base/random.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import { newUuid, type Uuid } from '../../../common/base/uuid.ts';
@@ -133,6 +134,19 @@ export class NodeDirectories {
       writeMetaProperties(path, { clusterId, nodeId: this.#nodeId, directoryId }, fileSystem);
       return directoryId;
     });
+  }
+
+  /**
+   * Keeps other accounts on the machine from reading records past the ACLs. Call it once the node has accepted the
+   * directories as its own, so that a mistyped path is not changed.
+   */
+  closeToOthers(logger: Logger): void {
+    const { logs, fileSystem } = this.#dependencies;
+    const offline = logs.directories().flatMap(({ path, online }) => (online ? [] : [path]));
+    for (const path of nodeDirectories(this.#config)) {
+      if (!offline.includes(path) && fileSystem.closeToOthers?.(path) === true)
+        logger.info('Removed the access of other accounts to a log directory; its group keeps access', { path });
+    }
   }
 
   /** Converts a system error into a SluiceError with a remedy. */

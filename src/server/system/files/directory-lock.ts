@@ -22,6 +22,7 @@ import { SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
 import type { DirectoryLock } from '../../../common/base/files/file-system.ts';
 import type { Libc } from '../process/libc.ts';
 import { holdMark, isRunning, newMarkName, startTimeOf, usesMarks } from '../process/process-identity.ts';
+import { DATA_FILE_MODE } from './data-modes.ts';
 
 /** Directories that this process has locked, by real path. */
 const lockedPaths = new Set<string>();
@@ -61,7 +62,7 @@ function release(path: string, descriptor: number | undefined): void {
 }
 
 function takeFileLock(libc: Libc, path: string): number {
-  const descriptor = openSync(join(path, '.lock'), 'a+', 0o644);
+  const descriptor = openSync(join(path, '.lock'), 'a+', DATA_FILE_MODE);
   if (libc.lockFile(descriptor) === 0) return descriptor;
   const holder = libc.lockHolder(descriptor);
   closeSync(descriptor);
@@ -76,7 +77,7 @@ function takeOwnerFile(path: string, processIdentity: string): void {
   const owner = ownerPath(path);
   const candidate = `${owner}.${process.pid}`;
   try {
-    writeFileSync(candidate, ownerText(process.pid, path, processIdentity));
+    writeFileSync(candidate, ownerText(process.pid, path, processIdentity), { mode: DATA_FILE_MODE });
     for (let attempt = 0; attempt < TAKEOVER_ATTEMPTS; attempt++) {
       if (tryLink(candidate, owner)) return;
       const holder = liveOwner(owner, path)?.pid;

@@ -39,6 +39,7 @@ import type { FileEntry, FileHandle, FileSystem } from '../../../common/base/fil
 import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
 import { libc } from '../process/libc.ts';
 import { renameWhenFree } from './busy-files.ts';
+import { DATA_DIRECTORY_MODE, DATA_FILE_MODE } from './data-modes.ts';
 import { openDirectoryLocks } from './directory-lock.ts';
 import { isFinderFile } from './finder-files.ts';
 import { prefetch } from './prefetch.ts';
@@ -59,18 +60,18 @@ const DIRECTORY_FLAGS = isWindows ? 'r+' : 'r';
 /** The errors of volumes that cannot sync a directory, such as shared folders of virtual machines. */
 const NO_DIRECTORY_SYNC = ['EINVAL', 'ENOTSUP', ...(isWindows ? ['EISDIR', 'EPERM', 'EACCES', 'EBUSY'] : [])];
 
-const [OWNER_BITS, OTHER_BITS] = [0o700, 0o077];
+const [OWNER_BITS, GROUP_AND_OTHER_BITS, OTHER_BITS, STICKY_BIT] = [0o700, 0o077, 0o007, 0o1000];
 
 /** Files in a private directory are private too, so that they stay private in a copy or backup. */
 function newFileMode(path: string): number {
   const directory = statSync(dirname(path), { throwIfNoEntry: false });
-  return directory !== undefined && (directory.mode & OTHER_BITS) === 0 ? 0o600 : 0o644;
+  return directory !== undefined && (directory.mode & GROUP_AND_OTHER_BITS) === 0 ? 0o600 : DATA_FILE_MODE;
 }
 
 function makePrivate(parent: string, prefix: string): void {
   const restrict = (path: string): void => {
     const { mode } = statSync(path);
-    if ((mode & OTHER_BITS) !== 0) chmodSync(path, mode & OWNER_BITS);
+    if ((mode & GROUP_AND_OTHER_BITS) !== 0) chmodSync(path, mode & OWNER_BITS);
   };
   const restrictTree = (directory: string): void => {
     restrict(directory);
@@ -80,6 +81,19 @@ function makePrivate(parent: string, prefix: string): void {
     for (const name of readdirSync(parent))
       if (name.startsWith(prefix)) ifPossible(() => restrictTree(join(parent, name)));
   });
+}
+
+function closeToOthers(path: string): boolean {
+  let isClosed = false;
+  ifPossible(() => {
+    const { mode, uid } = statSync(path);
+    // A sticky directory, such as /tmp, is meant for all accounts.
+    if (uid !== process.geteuid?.() || (mode & OTHER_BITS) === 0 || (mode & STICKY_BIT) !== 0) return;
+    chmodSync(path, mode & 0o7777 & ~OTHER_BITS);
+    // Some volumes ignore the change.
+    isClosed = (statSync(path).mode & OTHER_BITS) === 0;
+  });
+  return isClosed;
 }
 
 /**
@@ -345,8 +359,9 @@ export const disk: FileSystem = {
   replaceFile,
   replaceFileAsync,
   list,
-  makeDirectory: (path) => void mkdirSync(path, { recursive: true }),
+  makeDirectory: (path) => void mkdirSync(path, { recursive: true, mode: DATA_DIRECTORY_MODE }),
   makePrivate,
+  closeToOthers,
   rename: renameWhenFree,
   // In most calls the file is absent, and lstat detects that faster than rm.
   remove: (path) => {

@@ -9,3 +9,8 @@ export function writeNewFile(path: string, content: string, mode: number): void 
 export function makeNewDirectory(path: string, mode: number): void {
   mkdirSync(path, { mode });
 }
+
+/** Creates a directory and its parents for files that other accounts may need, unlike `FileSystem.makeDirectory`. */
+export function makeSharedDirectory(path: string): void {
+  mkdirSync(path, { recursive: true });
+}

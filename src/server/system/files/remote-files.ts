@@ -7,6 +7,7 @@ import { writeSync } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import { systemErrorCode } from '../../../common/base/errors.ts';
 import { renameWhenFreeAsync } from './busy-files.ts';
+import { DATA_DIRECTORY_MODE, DATA_FILE_MODE } from './data-modes.ts';
 import { disk } from './disk.ts';
 import { isFinderFile } from './finder-files.ts';
 
@@ -41,7 +42,7 @@ export class RemoteFiles {
 
   /** `wx` creates a file that must not exist. */
   async open(path: string, flags: 'r' | 'wx', signal: AbortSignal): Promise<RemoteFile> {
-    const file = await this.#call(signal, () => fs.open(path, flags));
+    const file = await this.#call(signal, () => fs.open(path, flags, DATA_FILE_MODE));
     return {
       size: () => this.#call(signal, async () => (await file.stat()).size),
       read: (target, position) => this.#call(signal, () => readFully(file, target, position)),
@@ -67,7 +68,7 @@ export class RemoteFiles {
   /** Does not create parents. Does nothing if the directory exists. */
   async makeDirectory(path: string, signal: AbortSignal): Promise<void> {
     try {
-      await this.#call(signal, () => fs.mkdir(path));
+      await this.#call(signal, () => fs.mkdir(path, DATA_DIRECTORY_MODE));
     } catch (error) {
       if (systemErrorCode(error) !== 'EEXIST') throw error;
     }

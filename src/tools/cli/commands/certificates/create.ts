@@ -13,7 +13,7 @@ import {
   type Validity,
 } from '../../../../common/security/tls/certificate-authority.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
-import { writeNewFile } from '../../../../server/system/files/new-file.ts';
+import { makeSharedDirectory, writeNewFile } from '../../../../server/system/files/new-file.ts';
 import type { JsonOptions } from '../../connection/connection-options.ts';
 import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { printJson, printLine, printMessage } from '../../output/output.ts';
@@ -49,7 +49,7 @@ export function createCertificates(options: CreateCertificatesOptions): void {
     writeNewFile(join(directory, name), content, mode);
   };
   try {
-    disk.makeDirectory(directory);
+    makeSharedDirectory(directory);
     const authority = readAuthority(directory) ?? newAuthority(validity, write);
     for (const certificate of missing) {
       const { certificate: text, key } = createCertificate({ ...certificate, validity }, authority, systemRandom);

@@ -6,7 +6,7 @@ import { systemRandom } from '../../../../common/base/random.ts';
 import { MIN_ITERATIONS, saltPasswordSync } from '../../../../common/security/sasl/scram-keys.ts';
 import { createAuthority, createCertificate } from '../../../../common/security/tls/certificate-authority.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
-import { makeNewDirectory, writeNewFile } from '../../../../server/system/files/new-file.ts';
+import { makeNewDirectory, makeSharedDirectory, writeNewFile } from '../../../../server/system/files/new-file.ts';
 import type { JsonOptions } from '../../connection/connection-options.ts';
 import { type Profile, readProfiles, writeProfiles } from '../../connection/profiles.ts';
 import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
@@ -148,7 +148,7 @@ function rejectUsedDirectory(directory: string): void {
 
 /** Appends each directory that it creates to `created`. */
 function writeFiles(directory: string, files: readonly NewFile[], created: string[]): void {
-  disk.makeDirectory(directory);
+  makeSharedDirectory(directory);
   for (const { path, content, mode } of files) {
     const folder = join(directory, dirname(path));
     if (!created.includes(folder)) {
