@@ -70,6 +70,8 @@ export interface Connection {
   onBlocked?(listener: () => void): () => void;
   /** Stops reading requests, and closes the connection after the responses to those in flight. */
   close(): void;
+  /** Closes the connection at once, without finishing its requests. Absent on connections without a socket. */
+  destroy?(): void;
   /** Calls `listener` once when the connection is closed, or at once if it is. */
   onClose(listener: () => void): void;
   /**
@@ -327,7 +329,6 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
     else this.#closeListeners.push(listener);
   }
 
-  /** Closes the connection at once, without finishing its requests. */
   destroy(): void {
     this.#move('fail');
   }

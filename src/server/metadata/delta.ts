@@ -24,6 +24,8 @@ export interface MetadataDelta {
   readonly changedBrokers: readonly BrokerId[];
   /** Resources whose configs changed, excluding deleted topics. */
   readonly changedConfigs: readonly ConfigChange[];
+  /** By `scramKey`. Includes credentials that were created again, unless the delta comes from a snapshot. */
+  readonly deletedScramCredentials: readonly string[];
   readonly producerIdsChanged: boolean;
   readonly featuresChanged: boolean;
 }

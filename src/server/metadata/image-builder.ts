@@ -340,6 +340,7 @@ class ImageBuilder {
       changedTopics: changed,
       changedBrokers: [...this.#changedBrokers],
       changedConfigs: [...this.#configs.keys()].map(resourceOfConfigKey),
+      deletedScramCredentials: this.#security.deletedScramCredentials,
       producerIdsChanged: this.#nextProducerId !== undefined,
       featuresChanged: this.#features !== undefined,
     };

@@ -21,6 +21,9 @@ export function imageDifference(from: MetadataImage, to: MetadataImage): Metadat
     changedTopics,
     changedBrokers: changedKeys(from.brokers, to.brokers) as BrokerId[],
     changedConfigs: changedConfigs(from, to),
+    deletedScramCredentials: [...from.security.scramCredentials.keys()].filter(
+      (key) => !to.security.scramCredentials.has(key),
+    ),
     producerIdsChanged: from.producerIds.next !== to.producerIds.next,
     featuresChanged: changedKeys(from.features, to.features).length > 0,
   };

@@ -61,6 +61,7 @@ export function isSecurityRecord(record: MetadataRecord): record is SecurityReco
 /** Applies records to a SecurityImage. Copies only the maps that change. */
 export class SecurityImageBuilder {
   addedBytes = 0;
+  readonly deletedScramCredentials: string[] = [];
   readonly #from: SecurityImage;
   readonly #changed: { -readonly [K in keyof SecurityImage]?: Map<string, unknown> } = {};
 
@@ -87,6 +88,7 @@ export class SecurityImageBuilder {
       }
       case 'removeUserScramCredential':
         this.#put('scramCredentials', scramKey(value), undefined);
+        this.deletedScramCredentials.push(scramKey(value));
         break;
       case 'clientQuota': {
         const { remove, ...quota } = value;

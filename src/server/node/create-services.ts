@@ -222,6 +222,7 @@ function createSaslAuthenticator(
       isComplete: () => quorum.isComplete,
     },
   );
+  quorum.subscribe((delta) => authenticator.onMetadataChange(delta));
   lifecycle.onStop(() => authenticator.close());
   return authenticator;
 }

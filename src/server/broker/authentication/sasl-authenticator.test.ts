@@ -51,7 +51,7 @@ function withToken({ isComplete }: { readonly isComplete: boolean }) {
   );
   const logIn = async () => {
     const parts = { state: new SessionSlots(), listenerName: LISTENER, remoteAddress: '127.0.0.1' };
-    const connection = { ...parts, close: () => undefined } as unknown as Connection;
+    const connection = { ...parts, close: () => undefined, onClose: () => undefined } as unknown as Connection;
     const password = tokenHmac(SECRET, TOKEN_ID).toString('base64');
     const client = new ScramClient({ mechanism, username: TOKEN_ID, password, isToken: true }, { random });
     authenticator.handshake(connection, mechanism, 1);

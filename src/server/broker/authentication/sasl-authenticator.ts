@@ -38,10 +38,12 @@ import { type Endpoint, type SecurityProtocol, usesSasl } from '../../config/lis
 import type { Connection } from '../../connections/connection.ts';
 import type { Reply } from '../../connections/reply-queue.ts';
 import { sessionKey } from '../../connections/session-slots.ts';
+import type { MetadataDelta } from '../../metadata/delta.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { scramKey } from '../../metadata/security-image.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import { principalOf, setPrincipal } from '../requests/connection-principal.ts';
+import { CredentialWatch } from './credential-watch.ts';
 import { scramCredentialsAt } from './outgoing-security.ts';
 import { ProviderKeys } from './provider-keys.ts';
 import { type SaslSettings, saslSettings } from './sasl-settings.ts';
@@ -90,12 +92,24 @@ export class SaslAuthenticator {
   readonly #secret: Buffer;
   /** By listener name. Their options cannot change while the broker runs. */
   readonly #providerKeys = new Map<string, ProviderKeys>();
+  readonly #credentials: CredentialWatch;
 
   constructor(options: SaslAuthenticatorOptions, dependencies: SaslAuthenticatorDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#logger = suppressRepeats(dependencies.logger, dependencies.clock);
     this.#secret = dependencies.random.bytes(32);
+    this.#credentials = new CredentialWatch({
+      clock: dependencies.clock,
+      logger: this.#logger,
+      token: (id) => dependencies.image().security.delegationTokens.get(id),
+      nodeUser: (listener) => scramCredentialsAt(options.config(), listener)?.username,
+    });
+  }
+
+  onMetadataChange({ deletedScramCredentials }: MetadataDelta): void {
+    // Until then, a deletion may be older than the connection. `Session.confirm` covers that time.
+    if (this.#dependencies.isComplete()) this.#credentials.onDeleted(deletedScramCredentials);
   }
 
   /** Starts loading the identity providers' keys, so that they are ready before the first client connects. */
@@ -116,6 +130,7 @@ export class SaslAuthenticator {
 
   close(): void {
     for (const keys of this.#providerKeys.values()) keys.close();
+    this.#credentials.close();
   }
 
   handshake(connection: Connection, mechanism: string, version: number): SaslHandshakeResponse {
@@ -160,7 +175,8 @@ export class SaslAuthenticator {
     return keys;
   }
 
-  #scram(mechanism: ScramMechanism, { state, listenerName }: Connection): ScramServer {
+  #scram(mechanism: ScramMechanism, connection: Connection): ScramServer {
+    const { state, listenerName } = connection;
     const { image, isComplete } = this.#dependencies;
     const findCredential = async (name: string, { isToken }: { readonly isToken: boolean }) => {
       const user = isToken ? undefined : this.#findUser(name, mechanism);
@@ -169,7 +185,12 @@ export class SaslAuthenticator {
           ? image().security.delegationTokens.has(name)
           : this.#isCurrent(user, mechanism, listenerName);
       if (!isComplete()) state.get(SESSION)!.confirm = confirm;
-      return isToken ? this.#findToken(name, mechanism) : user;
+      const found = isToken ? await this.#findToken(name, mechanism) : user;
+      if (found === undefined || found.problem !== undefined) return found;
+      const key = scramKey({ name, mechanism: scramCode(mechanism) });
+      const used = isToken ? ({ kind: 'token', id: name } as const) : ({ kind: 'password', key } as const);
+      this.#credentials.onOffered(connection, { ...used, user: found.principal.name });
+      return found;
     };
     return new ScramServer({ mechanism, findCredential, secret: this.#secret }, this.#dependencies);
   }
@@ -235,6 +256,7 @@ export class SaslAuthenticator {
     setPrincipal(connection, principal!);
     connection.authenticated = true;
     connection.state.set(UNCONFIRMED, session.confirm);
+    this.#credentials.onAccepted(connection);
     const { clock } = this.#dependencies;
     const { listenerName } = connection;
     const configured = this.#options

@@ -15,6 +15,8 @@ export function planTokenRenewal(id: string, period: string | undefined): Plan {
 export function planTokenExpiry(id: string, period: string | undefined): Plan {
   return {
     action: period === undefined ? `delete token ${id}` : `expire token ${id} in ${period}`,
-    consequences: ['After that, applications cannot authenticate with this token.'],
+    consequences: [
+      'After that, applications cannot authenticate with this token, and those that did are disconnected.',
+    ],
   };
 }

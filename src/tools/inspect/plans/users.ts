@@ -26,9 +26,11 @@ export async function planPassword(cluster: Cluster, credential: Credential): Pr
   const replaces = hasCredential(existing ?? [], credential);
   const warnings = existing?.map(({ mechanism: each }) =>
     each === mechanism
-      ? `The user ${name} exists, so this replaces its password for ${each}. Applications that use another password can no longer authenticate.`
+      ? `The user ${name} exists, so this replaces its password for ${each}. Applications that use another password can no longer authenticate, but their open connections keep working. To cut those off, delete the user first and then create it again, which keeps its ACLs.`
       : `The password of ${name} for ${each} does not change, and still works.`,
-  ) ?? [`It is unknown whether the user ${name} exists. If it does, this replaces its password.`];
+  ) ?? [
+    `It is unknown whether the user ${name} exists. If it does, this replaces its password, and its open connections keep working unless you delete the user first.`,
+  ];
   if (hasCredential([credential], currentCredential(cluster)))
     warnings.push(
       `You are authenticated as ${name} with the old password. Keep the new one, or you lock yourself out.`,
@@ -69,7 +71,7 @@ export async function planUserDeletion(cluster: Cluster, name: string, mechanism
     action: `delete ${formatCounted(deletedCredentials.length, 'password')} of user ${name}`,
     targets: deletedCredentials,
     consequences: [
-      `Applications can no longer authenticate as ${name} with ${deletedCredentials.map(({ mechanism }) => mechanism).join(' or ')}.`,
+      `Applications can no longer authenticate as ${name} with ${deletedCredentials.map(({ mechanism }) => mechanism).join(' or ')}, and those that did are disconnected.`,
       ...(kept === undefined || users === undefined ? [] : [`The password for ${kept.mechanism} still works.`]),
     ],
     warnings,

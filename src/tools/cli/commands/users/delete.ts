@@ -3,6 +3,7 @@
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
 import { SCRAM_MECHANISMS } from '../../../../common/security/sasl/scram-keys.ts';
+import { currentCredential, hasCredential } from '../../../inspect/plans/cluster-access.ts';
 import { planUserDeletion } from '../../../inspect/plans/users.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -19,9 +20,12 @@ export async function deleteUser(name: string, options: DeleteUserOptions): Prom
   await using cluster = await openCluster(options, 'sluice-users');
   const admin = new Admin(cluster);
   if (!(await approve(options, () => planUserDeletion(cluster, name, mechanisms), 'terminal', 'warn'))) return;
+  // Deleting the password in use closes this command's connections, so that one comes last.
+  const isInUse = (mechanism: string): boolean => hasCredential([{ name, mechanism }], currentCredential(cluster));
+  const inOrder = [...mechanisms.filter((each) => !isInUse(each)), ...mechanisms.filter(isInUse)];
   const outcomes = [];
   // A request may name a user only once.
-  for (const mechanism of mechanisms) outcomes.push(...(await admin.deleteUsers([{ name, mechanism }])));
+  for (const mechanism of inOrder) outcomes.push(...(await admin.deleteUsers([{ name, mechanism }])));
   const found = outcomes.filter((outcome) => outcome.ok || outcome.error.code !== 'RESOURCE_NOT_FOUND');
   const rows = allOrThrow(found.length > 0 ? found : outcomes.slice(0, 1)).map(({ mechanism }) => ({
     name,

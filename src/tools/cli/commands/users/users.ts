@@ -21,7 +21,9 @@ export function addUsersCommand(program: Command): void {
     .option('--mechanism <mechanism>', 'SASL mechanism: SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-256')
     .action(lazy(async () => (await import('./create.ts')).createUser));
 
-  addDestroyOptions(command('delete <user>', 'delete a user and all of their SCRAM credentials'))
+  addDestroyOptions(
+    command('delete <user>', 'delete a user and all of their SCRAM credentials, and close their connections'),
+  )
     .option('--mechanism <mechanism>', 'delete only the credentials for this mechanism: SCRAM-SHA-256 or SCRAM-SHA-512')
     .action(lazy(async () => (await import('./delete.ts')).deleteUser));
 }
