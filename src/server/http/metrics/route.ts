@@ -48,19 +48,19 @@ function admitScrape(exchange: Exchange, { metricsToken: token, isPrivate }: Met
     const text = 'Metrics require an Authorization: Bearer header with the value of sluice.http.metrics.token.';
     throw new RequestError(401, 'LOGIN_REQUIRED', text);
   }
+  if (isPrivate() && (!isLoopback(sender.peer) || sender.proxy !== 'none')) {
+    throw new RequestError(
+      403,
+      'LOCAL_ONLY',
+      'This node authenticates its clients, so other machines need a token for its metrics. Set sluice.http.metrics.token.',
+    );
+  }
   // A reverse proxy for the console must not accidentally expose the metrics.
   if (sender.proxy === 'trusted' || (sender.proxy === 'untrusted' && isLocalListener)) {
     throw new RequestError(
       403,
       'LOCAL_ONLY',
       'Accessing metrics through a proxy requires a token. Set sluice.http.metrics.token.',
-    );
-  }
-  if (isPrivate() && (!isLoopback(sender.peer) || sender.proxy !== 'none')) {
-    throw new RequestError(
-      403,
-      'LOCAL_ONLY',
-      'This node authenticates its clients, so other machines need a token for its metrics. Set sluice.http.metrics.token.',
     );
   }
   checkHost(exchange);
