@@ -1,4 +1,5 @@
 import { Console } from 'node:console';
+import { hideSecrets } from '../../common/base/text/hide-secrets.ts';
 import { callback, fields } from './arguments.ts';
 import { sanitizeError } from './sanitize-error.ts';
 
@@ -32,7 +33,8 @@ export class ClientLog {
   readonly warn = (message: string, error?: unknown): void => void this.#write('warn', message, error);
   readonly error = (message: string, error?: unknown): void => void this.#write('error', message, error);
 
-  async #write(level: keyof ClientLogger, message: string, original?: unknown): Promise<void> {
+  async #write(level: keyof ClientLogger, text: string, original?: unknown): Promise<void> {
+    const message = hideSecrets(text);
     const logger = this.#logger as Partial<Record<typeof level, (...parts: unknown[]) => unknown>>;
     try {
       const error = sanitizeError(original);

@@ -2,6 +2,7 @@
 
 import { systemClock } from '../../common/base/clock.ts';
 import { systemRandom } from '../../common/base/random.ts';
+import { parseUrl } from '../../common/base/text/url-credentials.ts';
 import { bearerLogin, type TokenSource } from '../../common/network/oauth/bearer-login.ts';
 import { sendHttpRequest } from '../../common/network/oauth/http-request.ts';
 import { TokenEndpoint } from '../../common/network/oauth/token-endpoint.ts';
@@ -10,8 +11,8 @@ import { createClientExchange, type PasswordCredentials } from '../../common/sec
 import { OAUTHBEARER } from '../../common/security/sasl/oauthbearer.ts';
 import { isScramMechanism, SCRAM_MECHANISMS } from '../../common/security/sasl/scram-keys.ts';
 import { checkOptions, flag, mapOf, optional, text } from './arguments.ts';
-import { withPrivateErrors } from './describe-failure.ts';
 import { invalidOption } from './errors.ts';
+import { withPrivateErrors } from './private-errors.ts';
 
 export interface TokenCredentials {
   readonly mechanism: 'OAUTHBEARER';
@@ -58,13 +59,16 @@ export function loginWith(credentials: SaslCredentials): SaslLogin {
 }
 
 export function tokenSource(credentials: TokenCredentials | EndpointCredentials): TokenSource {
-  if ('token' in credentials && typeof credentials.token === 'function') return withPrivateErrors(credentials.token);
+  if ('token' in credentials && typeof credentials.token === 'function') {
+    const { token } = credentials;
+    return () => withPrivateErrors('the token function', token);
+  }
   const { tokenEndpoint, clientId, clientSecret, scope, extensions, urlEncode } =
     credentials as Partial<EndpointCredentials>;
   if (typeof tokenEndpoint !== 'string' || typeof clientId !== 'string' || typeof clientSecret !== 'string') {
     throw invalidOption('sasl requires either a token function, or tokenEndpoint, clientId and clientSecret');
   }
-  const url = URL.canParse(tokenEndpoint) ? new URL(tokenEndpoint) : undefined;
+  const url = parseUrl(tokenEndpoint);
   if (url === undefined || !/^https?:$/.test(url.protocol))
     throw invalidOption('sasl.tokenEndpoint must be an http or https URL');
   checkOptions(

@@ -1,5 +1,6 @@
 /** Formats whatever an application has thrown, for logs, health checks and dead letters. */
 import { systemErrorCode } from '../../common/base/errors.ts';
+import { hideSecrets } from '../../common/base/text/hide-secrets.ts';
 import { inspectThrown, isError, isRequestData } from './sanitize-error.ts';
 import { isValidationIssue, validationReasons } from './validation-reasons.ts';
 
@@ -61,7 +62,7 @@ function innerErrors(error: unknown): unknown[] {
 
 function partsOf(error: unknown, depth: number): Part[] {
   const chain = errorChain(error);
-  const texts = chain.map((each) => textOf(each, depth));
+  const texts = chain.map((each) => hideSecrets(textOf(each, depth)));
   const messages = texts.join('\n');
   return chain.flatMap((each, index): Part[] => {
     const separator = innerErrors(chain[index - 1]).includes(each) ? ': ' : '; ';

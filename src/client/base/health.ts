@@ -1,5 +1,6 @@
 /** What consumers and workers report to a readiness probe. It is computed from their state, without a request. */
 
+import { hideSecrets } from '../../common/base/text/hide-secrets.ts';
 import { atLeast, checked, optional } from './arguments.ts';
 import { knownOptions } from './unknown-options.ts';
 
@@ -43,7 +44,13 @@ const healthOptions = optional(knownOptions<HealthOptions>({ stuckAfterMs: atLea
 export type Finding = readonly [state: HealthState, reason: string];
 
 export function toHealth([state, reason]: Finding, assignedPartitions: number): Health {
-  return { ok: OK.includes(state), state, reason, isConnected: CONNECTED.includes(state), assignedPartitions };
+  return {
+    ok: OK.includes(state),
+    state,
+    reason: hideSecrets(reason),
+    isConnected: CONNECTED.includes(state),
+    assignedPartitions,
+  };
 }
 
 /** Throws a SluiceError INVALID_ARGUMENT. */

@@ -96,7 +96,11 @@ test('the copy keeps the class, message, stack, causes, aggregated errors and pr
   const copy = sanitizeError(error);
   assert.ok(copy instanceof HttpError && types.isNativeError(copy) && copy.cause instanceof AggregateError);
   assert.deepEqual(Object.keys(copy).sort(), ['cause', 'code', 'name', 'query', 'security', 'status']);
-  assert.deepEqual([copy.message, copy.stack, copy.cause.message], [error.message, error.stack, cause.message]);
+  assert.deepEqual(
+    [copy.message, copy.stack, copy.cause.message],
+    [error.message, error.stack, 'GET https://[hidden]@pay.example/charges?[hidden] failed'],
+  );
+  assert.doesNotMatch(copy.cause.stack, /SECRET/);
   const [timeout] = copy.cause.errors;
   assert.deepEqual([timeout.name, timeout.message, timeout.code], ['TimeoutError', 'too slow', 23]);
   assert.match(inspect(copy, { depth: null }), /too slow/);
@@ -105,7 +109,7 @@ test('the copy keeps the class, message, stack, causes, aggregated errors and pr
 test('an error with nothing to remove is passed as it is', () => {
   const refused = Object.assign(new Error('refused'), { code: 'ECONNREFUSED', port: 5432 });
   for (const error of [
-    new Error(HREF),
+    new Error('https://pay.example/charges'),
     withCause(new AggregateError([refused])),
     new DOMException('aborted'),
     new SluiceError('ABORTED', 'aborted', { cause: refused }),

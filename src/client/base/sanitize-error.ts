@@ -1,8 +1,9 @@
 /**
  * Keeps request data out of logs, health checks and dead letters. The errors of HTTP clients hold the request's URL and headers,
- * and thereby its credentials. Messages and stacks belong to the application and are never changed.
+ * and thereby its credentials. Messages and stacks belong to the application, so only the URLs in them change.
  */
 import { type InspectOptions, inspect, types } from 'node:util';
+import { hideSecrets } from '../../common/base/text/hide-secrets.ts';
 import { holdsValidatedValue } from './validation-reasons.ts';
 
 /** Causes can form a cycle, and an AggregateError can have an error for every record. */
@@ -48,7 +49,11 @@ function hideRequestData(value: unknown, depth: number): unknown {
   // An application's own inspector often exists to hide a secret.
   if (!isHttp && (depth < 0 || isOpaque(value) || inspect.custom in value)) return value;
   const hide = (each: unknown, key?: unknown): unknown =>
-    typeof each === 'string' ? (key === 'message' ? each : shortenUrl(each)) : hideRequestData(each, depth - 1);
+    typeof each === 'string'
+      ? key === 'message'
+        ? hideSecrets(each)
+        : shortenUrl(each)
+      : hideRequestData(each, depth - 1);
   const hideFields = (fields: [unknown, unknown][]): [unknown, unknown][] =>
     fields
       .filter(([key]) => typeof key !== 'string' || !HEADER_KEY.test(key))
@@ -79,6 +84,7 @@ class Sanitizer {
 
   copy(value: unknown, depth: number): unknown {
     if (isUrl(value)) return this.#replace(value, shortenUrl(value));
+    if (typeof value === 'string') return this.#hide(value);
     if (!isObject(value)) return value;
     const known = this.#copies.get(value);
     if (known !== undefined) return known;
@@ -121,7 +127,8 @@ class Sanitizer {
       // An inherited getter may not work on the copy, so it is shadowed.
       if (!isKept && !(key in copy)) continue;
       const isHidden = !isError(source) && isGetter(source, key);
-      const kept = !isKept ? undefined : key === 'message' && !isObject(value) ? value : this.copy(value, depth + 1);
+      const isMessage = key === 'message' && typeof value === 'string';
+      const kept = !isKept ? undefined : isMessage ? this.#hide(value) : this.copy(value, depth + 1);
       const isEnumerable = isKept && !isHidden && enumerable.has(key);
       define(copy, key, kept, isEnumerable);
     }
@@ -153,6 +160,10 @@ class Sanitizer {
   #readSafely(source: object, key: PropertyKey, depth: number): unknown {
     const value = read(source, key);
     return keeps(key, value) ? this.copy(value, depth + 1) : undefined;
+  }
+
+  #hide(text: string): unknown {
+    return this.#replace(text, hideSecrets(text));
   }
 
   #replace(value: unknown, replacement: unknown): unknown {

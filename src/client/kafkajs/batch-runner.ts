@@ -12,6 +12,7 @@ import { backoffMs, Sleeper, withTimeout } from '../../common/base/scheduling/wa
 import { type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { permanentBrokerError } from '../base/errors.ts';
+import { sanitizeError } from '../base/sanitize-error.ts';
 import { publishHandlerFailure } from '../base/test-channels.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { AssignedPartition } from '../consumer/assignment/assigned-partition.ts';
@@ -255,8 +256,9 @@ export class BatchRunner {
         error,
       );
       if (!(error instanceof KafkaJSError)) {
-        const stack = error instanceof Error ? error.stack : undefined;
-        this.#parts.logger.error(`Error when calling ${handler}`, { topic, partition, offset, stack, error });
+        const shown = sanitizeError(error);
+        const stack = shown instanceof Error ? shown.stack : undefined;
+        this.#parts.logger.error(`Error when calling ${handler}`, { topic, partition, offset, stack, error: shown });
       }
       await withTimeout(this.#clock, this.#commitTimeoutMs(), committer.autoCommit());
       throw error;

@@ -2,14 +2,17 @@
  * The KafkaJS consumer. This file tracks subscriptions, seeks and pauses, and `batch-runner.ts` runs the handlers.
  * Unlike KafkaJS, it sends heartbeats while a handler runs.
  */
+
 import type { Timer } from '../../common/base/clock.ts';
 import { formatEndpoint } from '../../common/base/endpoint.ts';
 import { sleep } from '../../common/base/scheduling/waiting.ts';
+import { hideSecrets } from '../../common/base/text/hide-secrets.ts';
 import type { Offset, TopicPartition } from '../../common/base/units.ts';
 import { partitionName } from '../../common/base/units.ts';
 import { listTopics } from '../admin/topics.ts';
 import { listOf } from '../base/arguments.ts';
 import { groupByTopic } from '../base/group-by-topic.ts';
+import { sanitizeError } from '../base/sanitize-error.ts';
 import { listOffsetsAt } from '../cluster/list-offsets.ts';
 import type { ClassicAssignor } from '../consumer/assignors/assignor.ts';
 import { ConsumerCore } from '../consumer/consumer-core.ts';
@@ -447,7 +450,7 @@ export class KafkaJSConsumer {
     const retry = resolveRetry(this.#config.retry);
     const { name, message, stack } = error;
     const { retryCount, retryTime } = error as Partial<KafkaJSNumberOfRetriesExceeded>;
-    this.#logger.error(`Crash: ${name}: ${message}`, { groupId, retryCount, stack });
+    this.#logger.error(hideSecrets(`Crash: ${name}: ${message}`), { groupId, retryCount, stack: sanitizeError(stack) });
     for (const { topic, partition, offset } of this.#committer?.uncommittedStarts() ?? [])
       this.#startOffsets.set(partitionName(topic, partition), offset);
     const disconnected = this.#disconnect().catch((failure: unknown) =>
@@ -476,7 +479,7 @@ export class KafkaJSConsumer {
       const { retry } = this.#config;
       return !retry?.restartOnFailure || Boolean(await retry.restartOnFailure(error));
     } catch (failure) {
-      this.#logger.error(`restartOnFailure failed: ${toKafkaJSError(failure).message}`, {
+      this.#logger.error(`restartOnFailure failed: ${hideSecrets(toKafkaJSError(failure).message)}`, {
         groupId: this.#config.groupId,
       });
       return true;

@@ -1,5 +1,7 @@
 /** KafkaJS instrumentation events. Errors thrown by listeners are logged. */
+
 import type { Clock } from '../../common/base/clock.ts';
+import { sanitizeError } from '../base/sanitize-error.ts';
 import type { Logger } from './kafkajs-logger.ts';
 import { asError } from './loose-values.ts';
 
@@ -53,7 +55,7 @@ export class Instrumentation<Payloads extends Record<string, unknown>> {
     try {
       await listener(event);
     } catch (error) {
-      const { message, stack } = asError(error);
+      const { message, stack } = asError(sanitizeError(error));
       this.#logger.error(`Failed to execute listener: ${message}`, { eventName: event.type, stack });
     }
   }

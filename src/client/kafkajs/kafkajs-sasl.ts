@@ -1,8 +1,11 @@
 /** The `sasl` option of KafkaJS, which adds `aws` and custom mechanisms to the native ones. */
+
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { hideSecrets } from '../../common/base/text/hide-secrets.ts';
 import type { SaslLogin } from '../../common/network/sasl-login.ts';
 import { type ClientExchange, SaslFailure } from '../../common/security/sasl/exchange.ts';
 import { loginWith, type SaslCredentials } from '../base/credentials.ts';
+import { describePrivately } from '../base/private-errors.ts';
 import { KafkaJSNotImplemented, KafkaJSSASLAuthenticationError } from './kafkajs-errors.ts';
 import type { Logger } from './kafkajs-logger.ts';
 import type { KafkaConfig, Mechanism, OauthbearerProviderResponse, SaslAuthenticateArgs } from './kafkajs-types.ts';
@@ -64,12 +67,12 @@ function providedLogin({ mechanism, authenticationProvider }: Mechanism, logger:
       } catch (error) {
         // The provider has failed to get its credentials, like a token function that throws.
         if (lastResponse === undefined) {
-          const message = `cannot get credentials for ${mechanism}: ${messageOf(error)}`;
+          const message = `cannot get credentials for ${mechanism}: ${describePrivately('authenticationProvider', error)}`;
           throw new SluiceError('AUTHENTICATION_FAILED', message, { retriable: true });
         }
         // Providers wrap errors, which would make a lost connection look like rejected credentials.
         await lastResponse;
-        throw error instanceof SaslFailure ? error : new SaslFailure(messageOf(error));
+        throw error instanceof SaslFailure ? error : new SaslFailure(hideSecrets(messageOf(error)));
       }
     },
   };

@@ -1,4 +1,5 @@
 /** Sends requests to a schema registry, handling failover between its URLs, authentication and error translation. */
+
 import { type Clock, systemClock } from '../../common/base/clock.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../common/base/errors.ts';
 import { HttpFailure, type HttpResponse, sharedHttpClient } from '../../common/base/http-client/http-client.ts';
@@ -7,6 +8,7 @@ import { retry } from '../../common/base/scheduling/retry.ts';
 import { onAbort, withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { unlessAborted } from '../base/abort.ts';
 import { aborted, mayRetry } from '../base/errors.ts';
+import { withPrivateErrors } from '../base/private-errors.ts';
 import { malformedResponse, responseError } from './registry-errors.ts';
 import {
   type RegistryAddress,
@@ -34,6 +36,11 @@ export interface ConnectionSettings {
 const MAX_RESPONSE_BYTES = 32 * 1024 * 1024;
 const BACKOFF = { firstMs: 100, maxMs: 1000 };
 const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json';
+const HEADERS = {
+  accept: `${CONTENT_TYPE}, application/json`,
+  // Without this header, Confluent's registry omits newer fields such as the GUID.
+  'confluent-accept-unknown-properties': 'true',
+};
 const NOBODY_THERE = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EHOSTUNREACH', 'ENETUNREACH', 'EADDRNOTAVAIL']);
 /** These are not retried, because a retry would hit the same certificate or protocol mismatch. */
 const TLS_FAILURE = /CERT|^ERR_(SSL|TLS|OSSL)_|^UNABLE_TO_|^EPROTO$/;
@@ -106,8 +113,14 @@ export class RegistryConnection {
     const timer = this.#clock.after(request.timeoutMs, () => stop.abort());
     const detach = signal && onAbort(signal, () => stop.abort());
     let response: HttpResponse;
+    let credentials: Readonly<Record<string, string>>;
     try {
-      const headers = await unlessAborted(this.#headers(auth, request.text !== undefined), [stop.signal]);
+      credentials = await unlessAborted(this.#credentialHeaders(auth), [stop.signal]);
+      const headers = {
+        ...HEADERS,
+        ...(request.text !== undefined && { 'content-type': CONTENT_TYPE }),
+        ...credentials,
+      };
       const base = new URL(url);
       response = await sharedHttpClient.send({
         url: base,
@@ -131,19 +144,18 @@ export class RegistryConnection {
       detach?.();
     }
     const parsed = parsedBody(response.text);
-    if (response.status >= 300) throw responseError(url, response.status, parsed);
+    if (response.status >= 300) {
+      const password = auth !== undefined && 'password' in auth ? auth.password : undefined;
+      throw responseError(url, response.status, parsed, [password, ...Object.values(credentials).map(String)]);
+    }
     if (parsed === undefined && response.status !== 204) throw malformedResponse(url, 'it is not JSON');
     return parsed;
   }
 
-  async #headers(auth: RegistryAuth | undefined, hasBody: boolean): Promise<Record<string, string>> {
+  async #credentialHeaders(auth: RegistryAuth | undefined): Promise<Record<string, string>> {
     return {
-      accept: `${CONTENT_TYPE}, application/json`,
-      // Without this header, Confluent's registry omits newer fields such as the GUID.
-      'confluent-accept-unknown-properties': 'true',
-      ...(hasBody && { 'content-type': CONTENT_TYPE }),
       ...(auth !== undefined && { authorization: await authorization(auth) }),
-      ...(await this.#options.headers?.()),
+      ...(await withPrivateErrors('the headers function', () => this.#options.headers?.())),
     };
   }
 }
@@ -156,7 +168,10 @@ interface Attempt {
 }
 
 async function authorization(auth: RegistryAuth): Promise<string> {
-  if ('token' in auth) return `Bearer ${typeof auth.token === 'string' ? auth.token : await auth.token()}`;
+  if ('token' in auth) {
+    const token = () => (typeof auth.token === 'string' ? auth.token : auth.token());
+    return `Bearer ${await withPrivateErrors('the token function', token)}`;
+  }
   return `Basic ${Buffer.from(`${auth.username}:${auth.password}`).toString('base64')}`;
 }
 

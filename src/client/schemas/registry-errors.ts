@@ -2,6 +2,7 @@
 import type { SluiceErrorCode } from '../../common/base/error-codes.ts';
 import { SluiceError, type SluiceErrorDetails } from '../../common/base/errors.ts';
 import { recognizeCopies } from '../../common/base/recognize-copies.ts';
+import { hideSecrets } from '../../common/base/text/hide-secrets.ts';
 
 /** An error response from the registry. */
 export class RegistryResponseError extends SluiceError {
@@ -27,12 +28,21 @@ interface Rejection {
 
 const MAX_MESSAGE_CHARS = 20_000;
 const INVALID_SCHEMA = 42201;
+/** These responses quote subjects and schemas, which must stay exact. */
+const SCHEMA_STATUSES = [404, 409, 422];
 
-export function responseError(url: string, status: number, body: unknown): RegistryResponseError {
+/** `secrets` are those of the request, which a gateway may echo. */
+export function responseError(
+  url: string,
+  status: number,
+  body: unknown,
+  secrets: readonly (string | undefined)[] = [],
+): RegistryResponseError {
   const fields = (body ?? {}) as { readonly error_code?: unknown; readonly message?: unknown };
   const errorCode = typeof fields.error_code === 'number' ? fields.error_code : undefined;
-  const said =
-    typeof fields.message === 'string' ? fields.message.slice(0, MAX_MESSAGE_CHARS) : `HTTP status ${status}`;
+  const text = typeof fields.message === 'string' ? fields.message.slice(0, MAX_MESSAGE_CHARS) : undefined;
+  const isAboutSchema = errorCode !== undefined && SCHEMA_STATUSES.includes(status);
+  const said = text === undefined ? `HTTP status ${status}` : isAboutSchema ? text : hideSecrets(text, secrets);
   const error = (code: SluiceErrorCode, message: string, details: SluiceErrorDetails = {}): RegistryResponseError =>
     new RegistryResponseError(code, message, { ...details, status, errorCode });
   if (status < 400) {

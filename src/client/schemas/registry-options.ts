@@ -64,10 +64,14 @@ function isAuth(value: unknown): boolean {
 
 function addressOf(written: string, auth: RegistryAuth | undefined): RegistryAddress {
   const url = URL.canParse(written) ? new URL(written) : undefined;
-  if (url === undefined || !/^https?:$/.test(url.protocol)) {
+  // A password with an unescaped slash ends the host early, so the parser takes the user name for the host.
+  const hasUnescapedPassword = /^https?:\/\/[^/?#\\]*[/?#\\].*@/is.test(written);
+  if (url === undefined || !/^https?:$/.test(url.protocol) || hasUnescapedPassword) {
     throw invalidOption(
       `"${shownUrl(written)}" is not a valid registry URL`,
-      'The URL must start with http:// or https://, as in http://localhost:8081.',
+      hasUnescapedPassword
+        ? 'Percent-encode the user name and password, such as / as %2F, or pass them separately: in the auth option, or in SLUICE_REGISTRY_USERNAME and SLUICE_REGISTRY_PASSWORD for the CLI.'
+        : 'The URL must start with http:// or https:// and have a valid host and port, as in http://localhost:8081.',
     );
   }
   const login = { username: percentDecoded(url.username), password: percentDecoded(url.password) };

@@ -2,7 +2,10 @@
  * Access to the application's OpenTelemetry setup. Every copy of `@opentelemetry/api` 1.x registers the tracer
  * provider, context manager and propagator on one global object, so the client can use them without a dependency.
  */
+
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { hideSecrets } from '../../common/base/text/hide-secrets.ts';
+import { sanitizeError } from '../base/sanitize-error.ts';
 import { SOFTWARE } from '../cluster/api-versions.ts';
 
 export type Attributes = Record<string, string | number | boolean | undefined>;
@@ -124,8 +127,9 @@ export function linksTo(context: Context): { readonly context: object }[] {
 export function markFailed(span: Span, error: unknown): void {
   const type = error instanceof SluiceError ? error.code : error instanceof Error ? error.name : '_OTHER';
   span.setAttributes({ 'error.type': type });
-  span.setStatus({ code: ERROR_STATUS, message: messageOf(error) });
-  span.recordException(error instanceof Error ? error : messageOf(error));
+  const message = hideSecrets(messageOf(error));
+  span.setStatus({ code: ERROR_STATUS, message });
+  span.recordException(error instanceof Error ? (sanitizeError(error) as Error) : message);
 }
 
 /** The attributes that OpenTelemetry's messaging conventions require on every span. */

@@ -1,6 +1,7 @@
 /**
  * An object store's HTTP client, which enforces limits and translates failures into errors that an operator can act on.
  */
+
 import type { SluiceError } from '../../common/base/errors.ts';
 import {
   HttpClient,
@@ -8,6 +9,7 @@ import {
   type HttpRequest,
   type HttpResponse,
 } from '../../common/base/http-client/http-client.ts';
+import { parseUrl } from '../../common/base/text/url-credentials.ts';
 import { systemResolver } from '../../common/network/host-resolver.ts';
 import { storeMisconfigured, storeUnavailable } from './object-store.ts';
 
@@ -51,7 +53,7 @@ function storeErrorOf(url: URL, { kind, message: reason, code = '', cause, isPro
 
 /** `source` is the name of the option or variable, used in the error message. */
 export function parseHttpUrl(text: string, source: string): URL {
-  const url = /^https?:\/\//i.test(text) && URL.canParse(text) ? new URL(text) : undefined;
+  const url = /^https?:\/\//i.test(text) ? parseUrl(text) : undefined;
   if (url !== undefined && url.username === '' && url.password === '') return url;
   throw storeMisconfigured(
     `${source} is not a valid address`,

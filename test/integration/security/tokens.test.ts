@@ -96,7 +96,7 @@ describe('a cluster with an identity provider', () => {
     });
     await assert.rejects(connectWith({ mechanism: 'OAUTHBEARER', token: () => Promise.reject(new Error('busy')) }), {
       code: 'AUTHENTICATION_FAILED',
-      message: /busy/,
+      message: /the token function threw Error/,
     });
   });
 

@@ -1,4 +1,5 @@
 /** Opens HTTP requests, directly or through a proxy, and pools their connections. */
+
 import { once } from 'node:events';
 import type * as Http from 'node:http';
 import type * as Https from 'node:https';
@@ -6,6 +7,7 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
 import { loadPackage } from '../process/load-package.ts';
+import { parseUrl } from '../text/url-credentials.ts';
 import { portOf } from './proxy-for.ts';
 
 const AGENT_OPTIONS = {
@@ -68,7 +70,8 @@ function moduleOf(url: URL): typeof Https {
 /** The error does not quote the URL, which may contain a password. */
 function parseProxy(text: string): URL {
   const url = text.includes('://') ? text : `http://${text}`;
-  if (/^https?:/i.test(url) && URL.canParse(url)) return new URL(url);
+  const parsed = /^https?:/i.test(url) ? parseUrl(url) : undefined;
+  if (parsed !== undefined) return parsed;
   throw new Error('a proxy must have the form http://HOST:PORT or https://HOST:PORT');
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hasUrlCredentials, hideUrlCredentials, shownUrl } from './url-credentials.ts';
+import { hasUrlCredentials, hideUrlCredentials, parseUrl, shownUrl } from './url-credentials.ts';
 
 const WITH_CREDENTIALS = [
   'https://ann:Kx81@host/path',
@@ -40,4 +40,11 @@ test('other values with @ or parameters are not redacted', () => {
   ]) {
     assert.ok(!hasUrlCredentials(text), text);
   }
+});
+
+test('a password that the URL parser would read as a path is rejected or hidden', () => {
+  for (const start of ['/', '?', '#', '\\']) assert.equal(parseUrl(`https://ann:${start}Kx81@host`), undefined);
+  assert.doesNotMatch(shownUrl(parseUrl('https://ann:12/Kx81@host')!), /Kx81/);
+  for (const url of ['https://host:8443/ann@example.com', 'file:///C:/ann@example.com', 'https://ann:%2Fb@host/'])
+    assert.equal(parseUrl(url)?.href, url);
 });

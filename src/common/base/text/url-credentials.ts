@@ -23,8 +23,16 @@ export function hideUrlCredentials(text: string): string {
 
 /** Formats a URL without its credentials or query. A string need not be a valid URL. */
 export function shownUrl(url: URL | string): string {
-  if (typeof url !== 'string') return `${url.protocol}//${url.host}${url.pathname}`;
+  if (typeof url !== 'string') return hideUrlCredentials(`${url.protocol}//${url.host}${url.pathname}`);
   return url.replace(/^(\s*[\w+.-]+:\/\/)?.*@/s, `$1${HIDDEN}@`).replace(/\?.*/s, `?${HIDDEN}`);
+}
+
+/**
+ * Like `URL.parse`, but also undefined for `https://user:/password@host`. The parser would take the user for the host,
+ * and the password for a path that messages show.
+ */
+export function parseUrl(text: string): URL | undefined {
+  return URL.canParse(text) && !/^[^/]*\/\/[^/?#@]*:[/?#\\].*@/s.test(text) ? new URL(text) : undefined;
 }
 
 function userOf({ username, password }: URL): string {

@@ -3,6 +3,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { retry } from '../../base/scheduling/retry.ts';
+import { hideSecrets } from '../../base/text/hide-secrets.ts';
 import { shownUrl } from '../../base/text/url-credentials.ts';
 import { expiryOf } from '../../security/oauth/json-web-token.ts';
 import { IssuerError } from '../sasl-login.ts';
@@ -35,14 +36,22 @@ export interface TokenEndpointDependencies {
   readonly send: SendHttpRequest;
 }
 
+interface TokenRequest {
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+  /** Each form in which an error response could echo the proof. */
+  readonly secrets: readonly string[];
+}
+
 const TIMEOUT_MS = 10_000;
 const RETRY_BACKOFF_MS = 100;
 const RETRY_BACKOFF_MAX_MS = 10_000;
 /** A token is replaced after this part of its lifetime (`sasl.login.refresh.window.factor`). */
 const REFRESH_WINDOW_FACTOR = 0.8;
 const ASSERTION_TYPE = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer';
-/** These fields describe an error and contain no secret. The first two are from RFC 6749, 5.2, and the others from Okta. */
+/** These fields describe an error. The first two are from RFC 6749, 5.2, and the others from Okta. */
 const ERROR_FIELDS = ['error', 'error_description', 'errorCode', 'errorSummary'];
+const MAX_DETAIL_CHARS = 1000;
 const ENCODING_HINT =
   ' (some providers, such as Keycloak, need the client ID and secret URL-encoded: set sasl.urlEncode in the client library or sasl.oauthbearer.header.urlencode in a properties file, or encode them yourself)';
 
@@ -82,32 +91,37 @@ export class TokenEndpoint {
     const { url, ca, timeoutMs = TIMEOUT_MS } = this.#options;
     const { clock, send } = this.#dependencies;
     const startedMs = clock.wallMs();
-    const message = await this.#message();
+    const { secrets, ...message } = await this.#message();
     const response = await send({ url, timeoutMs, ca, ...message }).catch((error: unknown) => {
       throw this.#failure(messageOf(error), true);
     });
-    const { token, expiresInSeconds } = this.#parse(response);
+    const { token, expiresInSeconds } = this.#parse(response, secrets);
     const lifetimeMs = expiresInSeconds === undefined ? (expiryOf(token) ?? 0) - startedMs : expiresInSeconds * 1000;
     this.#cachedToken = { token, useUntilMs: startedMs + REFRESH_WINDOW_FACTOR * lifetimeMs };
     return { token, expiresAtMs: startedMs + lifetimeMs };
   }
 
-  async #message(): Promise<{ readonly headers: Readonly<Record<string, string>>; readonly body: string }> {
+  async #message(): Promise<TokenRequest> {
     const { clientId, proof, scope, encodesCredentials = false } = this.#options;
     const body = new URLSearchParams({ grant_type: 'client_credentials', ...(scope ? { scope } : {}) });
     const headers = { 'content-type': 'application/x-www-form-urlencoded', 'cache-control': 'no-cache' };
     if ('secret' in proof) {
       const encode = (text: string): string => (encodesCredentials ? formEncode(text) : text);
       const credentials = Buffer.from(`${encode(clientId ?? '')}:${encode(proof.secret)}`).toString('base64');
-      return { headers: { ...headers, authorization: `Basic ${credentials}` }, body: body.toString() };
+      const secrets = [proof.secret, formEncode(proof.secret), proof.secret.replaceAll('+', ' '), credentials];
+      return { headers: { ...headers, authorization: `Basic ${credentials}` }, body: body.toString(), secrets };
     }
     body.set('client_assertion_type', ASSERTION_TYPE);
-    body.set('client_assertion', await proof.assertion());
+    const assertion = await proof.assertion();
+    body.set('client_assertion', assertion);
     if (clientId !== undefined) body.set('client_id', clientId);
-    return { headers, body: body.toString() };
+    return { headers, body: body.toString(), secrets: [assertion] };
   }
 
-  #parse({ status, body }: HttpResponse): { readonly token: string; readonly expiresInSeconds: number | undefined } {
+  #parse(
+    { status, body }: HttpResponse,
+    secrets: readonly string[],
+  ): { readonly token: string; readonly expiresInSeconds: number | undefined } {
     const values = parseObject(body);
     const token = values['access_token'] ?? values['id_token'];
     if (status >= 200 && status < 300 && typeof token === 'string' && token.trim() !== '') {
@@ -115,7 +129,9 @@ export class TokenEndpoint {
       return { token: token.trim(), expiresInSeconds: typeof expiresIn === 'number' ? expiresIn : undefined };
     }
     if (status >= 200 && status < 300) throw this.#failure('the response contains no token', false);
-    const details = ERROR_FIELDS.map((name) => values[name]).filter((text) => typeof text === 'string');
+    const details = ERROR_FIELDS.map((name) => values[name])
+      .filter((text) => typeof text === 'string')
+      .map((text) => hideSecrets(text, secrets).slice(0, MAX_DETAIL_CHARS));
     const hint = (status === 400 || status === 401) && this.#mayNeedEncoding() ? ENCODING_HINT : '';
     throw this.#failure([`status ${status}`, ...details].join(', ') + hint, status >= 500 || status === 429);
   }

@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/files/file-system.ts';
+import { parseUrl } from '../../base/text/url-credentials.ts';
 import { signAssertion } from '../../security/oauth/client-assertion.ts';
 import { createUnsecuredToken, prefixed } from '../../security/oauth/unsecured-tokens.ts';
 import type { BearerToken } from '../../security/sasl/oauthbearer.ts';
@@ -67,7 +68,7 @@ export function tokenSourceOf(settings: TokenSettings, dependencies: TokenSettin
 
 /** Parses a URL. Throws SluiceError INVALID_CONFIG unless it is one of http, https or file. */
 export function httpOrFileUrl(name: string, text: string): URL {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const url = parseUrl(text);
   if (url !== undefined && ['http:', 'https:', 'file:'].includes(url.protocol)) return url;
   throw invalid(`${name}: must be an http, https or file URL`);
 }
@@ -125,11 +126,17 @@ function assertionSigner(
     },
     hasId: option('sasl.oauthbearer.assertion.claim.jti.include') === 'true',
   };
-  return () => {
+  return async () => {
     // The files are read again for each assertion, because they can change.
     const privateKey = readText(keyFile, dependencies);
-    const template = templateFile === undefined ? undefined : JSON.parse(readText(templateFile, dependencies));
-    return signAssertion({ ...options, privateKey, template }, dependencies.clock.wallMs());
+    const text = templateFile === undefined ? undefined : readText(templateFile, dependencies);
+    try {
+      const template = text === undefined ? undefined : JSON.parse(text);
+      return await signAssertion({ ...options, privateKey, template }, dependencies.clock.wallMs());
+    } catch (cause) {
+      const message = `cannot sign the client assertion: ${messageOf(cause)}`;
+      throw new SluiceError('AUTHENTICATION_FAILED', message, { cause, retriable: true });
+    }
   };
 }
 

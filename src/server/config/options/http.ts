@@ -1,8 +1,10 @@
 /**
  * Options for the HTTP listener and the web console. All but the address and metrics also apply to `sluice console`.
  */
+
 import { isIP } from 'node:net';
 import { splitList } from '../../../common/base/text/split-list.ts';
+import { parseUrl } from '../../../common/base/text/url-credentials.ts';
 import { bool, list, password, string } from '../option.ts';
 
 function isAddressOrSubnet(text: string): boolean {
@@ -12,8 +14,9 @@ function isAddressOrSubnet(text: string): boolean {
 }
 
 function isIssuer(text: string): boolean {
-  if (!URL.canParse(text)) return false;
-  const { protocol, hostname, search, hash, username, password, pathname } = new URL(text);
+  const url = parseUrl(text);
+  if (url === undefined) return false;
+  const { protocol, hostname, search, hash, username, password, pathname } = url;
   const isLocal = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname);
   const isPlain = search + hash + username + password === '' && !pathname.includes('/.well-known/');
   return isPlain && (protocol === 'https:' || (protocol === 'http:' && isLocal));

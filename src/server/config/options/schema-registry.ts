@@ -1,9 +1,11 @@
 /** Options for the schema registry. */
+import { parseUrl } from '../../../common/base/text/url-credentials.ts';
 import { bool, list, string } from '../option.ts';
 
 function isHttpUrl(text: string): boolean {
-  if (!URL.canParse(text)) return false;
-  const { protocol, search, hash, username, password } = new URL(text);
+  const url = parseUrl(text);
+  if (url === undefined) return false;
+  const { protocol, search, hash, username, password } = url;
   return /^https?:$/.test(protocol) && search + hash + username + password === '';
 }
 

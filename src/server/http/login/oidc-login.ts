@@ -1,9 +1,11 @@
 /** OpenID Connect login, using the authorization code flow with PKCE, state and nonce. Loaded lazily on first use. */
+
 import { createHmac } from 'node:crypto';
 import * as openid from 'openid-client';
 import type { Clock } from '../../../common/base/clock.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import type { Random } from '../../../common/base/random.ts';
+import { hideSecrets } from '../../../common/base/text/hide-secrets.ts';
 import { sendHttpRequest } from '../../../common/network/oauth/http-request.ts';
 import { expiryOf } from '../../../common/security/oauth/json-web-token.ts';
 import { isSameSecret } from '../../../common/security/sasl/exchange.ts';
@@ -84,7 +86,11 @@ export class OidcLogin {
     const response = await openid
       .authorizationCodeGrant(configuration, url, checks, this.#resource())
       .catch((error: unknown) => {
-        throw new RequestError(401, 'LOGIN_FAILED', `The login at the identity provider failed: ${reasonOf(error)}`);
+        throw new RequestError(
+          401,
+          'LOGIN_FAILED',
+          `The login at the identity provider failed: ${reasonOf(error, this.#settings)}`,
+        );
       });
     return new ProviderTokens(response, { configuration, parameters: this.#resource(), clock: this.#clock });
   }
@@ -103,7 +109,7 @@ export class OidcLogin {
     if (this.#discovery === undefined || nowMs - this.#discovery.startedMs > DISCOVERY_MAX_AGE_MS) {
       const configuration = discover(this.#settings).catch((error: unknown) => {
         this.#discovery = undefined;
-        const message = `OpenID Connect discovery failed for ${this.#settings.issuer}: ${reasonOf(error)}`;
+        const message = `OpenID Connect discovery failed for ${this.#settings.issuer}: ${reasonOf(error, this.#settings)}`;
         throw new RequestError(
           502,
           'PROVIDER_FAILED',
@@ -139,14 +145,15 @@ async function discover(settings: OidcSettings): Promise<openid.Configuration> {
 }
 
 /** Formats an error without including any token or secret. */
-function reasonOf(error: unknown): string {
+function reasonOf(error: unknown, { clientId, clientSecret }: OidcSettings): string {
   const { error: code, error_description: description, cause } = (error ?? {}) as Record<string, unknown>;
   const parts =
     typeof code === 'string' ? [code, description] : [messageOf(error), cause instanceof Error && cause.message];
-  return parts
-    .filter((part) => typeof part === 'string')
-    .join(': ')
-    .slice(0, MAX_REASON_LENGTH);
+  const text = parts.filter((part) => typeof part === 'string').join(': ');
+  if (clientSecret === undefined) return hideSecrets(text).slice(0, MAX_REASON_LENGTH);
+  const sent = [clientSecret, encodeURIComponent(clientSecret)];
+  const headers = sent.map((secret) => Buffer.from(`${clientId}:${secret}`).toString('base64'));
+  return hideSecrets(text, [...sent, ...headers]).slice(0, MAX_REASON_LENGTH);
 }
 
 interface Provider {
