@@ -1,7 +1,8 @@
 /** Follows the steps of docs/runbooks/security-operations.md that move an open broker to a secured one. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { SecurityGuide } from '../../harness/security/security-guide.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
+import { runLines, SecurityGuide } from '../../harness/security/security-guide.ts';
 
 it('an unsecured broker is secured step by step, and its clients migrate along the way', async (context) => {
   const guide = await SecurityGuide.start(context, [1]);
@@ -22,6 +23,11 @@ it('an unsecured broker is secured step by step, and its clients migrate along t
   assert.deepEqual(await sluice.json('users create', again), [
     { name: 'node', mechanism: 'SCRAM-SHA-256', password: null },
   ]);
+
+  const cutOff = blocksOf('runbooks/security-operations.md', 'Cut off a leaked password or token')[0]!;
+  assert.match(await runLines(cutOff, sluice, '.'), /^billing +SCRAM-SHA-256 +\S{32}$/m);
+  assert.match((await sluice.run(['topics', 'list', ...billing])).stderr, /authentication failed/);
+  assert.match(await sluice.output(['acls', 'list']), /User:billing/);
 
   await sluice.output(['users', 'delete', 'admin']);
   assert.notEqual((await sluice.run(['users', 'list'])).code, 0);
