@@ -24,7 +24,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'client/consumer': `assignment/assigned-partition consumer-core consumer-counters consumer-events consumer-options fetching/fetch-errors
     fetching/fetch-request fetching/fetch-session fetching/fetched-batch fetching/fetcher handlers/handled-records handlers/handler-input fetching/joined-batch fetching/options fetching/read-position fetching/reader
     delivery/received-batch delivery/received-record delivery/record-delivery handlers/unsafe-transaction-error assignors/assignor group/group-settings
-    group/membership group/partition-sets group/reactions`,
+    fetching/stable-ends group/membership group/partition-sets group/reactions group/subscribed-topics`,
   'client/producer': `options partitioner pending-batch producer-core producer-events producer-record read-process-write
     send-buffer sender`,
   'client/public': `client producing-client startup-check admin/admin admin/admin-arguments admin/cluster-state
@@ -35,7 +35,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     record-encoder registry-client registry-contents registry-errors registry-import registry-options registry-types
     schema-cache schema-diff schema-reads schema-sends serde-settings serdes snapshots
     internal-topics/internal-topics`,
-  'client/share': `acknowledgements broker-support limits record-lock share-consumer share-fetcher share-record`,
+  'client/share': `acknowledgements broker-support limits record-lock share-consumer share-fetcher share-record start-at-earliest`,
   'client/telemetry': `consumer-tracing metrics-pusher open-telemetry standard-metrics traced-producer`,
   'client/typed': `consumer handler-runner producer run/run-options`,
   'server/backup': `automatic create job leader-log loss-names manifest open-backup-store point-in-time prune

@@ -20,14 +20,10 @@ export function newTestClient(options: ClientOptions, unsent: UnsentRecords): Cl
   return client;
 }
 
-/**
- * Starting at the latest offset, a new group would race with the test's records. With the `consumer` protocol, the
- * broker sets the heartbeat interval.
- */
+/** With the `consumer` protocol, the broker sets the heartbeat interval. */
 function consumerDefaults({ groupId, groupProtocol }: ConsumerOptions): ConsumerOptions {
   if (groupId === undefined) return {};
   return {
-    offsetReset: 'earliest',
     autoCommitIntervalMs: 50,
     ...(groupProtocol !== 'consumer' && { heartbeatIntervalMs: 50 }),
   };

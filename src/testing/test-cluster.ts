@@ -35,8 +35,8 @@ export interface TestCluster extends AsyncDisposable {
    */
   clientSettings(user?: string): ClientSettings;
   /**
-   * Creates a client for this cluster, with short linger, retry, heartbeat and commit intervals. New groups start at
-   * the earliest offset. Resetting or closing the cluster closes the client.
+   * Creates a client for this cluster, with short linger, retry, heartbeat and commit intervals. Resetting or
+   * closing the cluster closes the client.
    */
   client(options?: TestClientOptions): Client;
   /** The broker with this ID. The IDs start at 1. */

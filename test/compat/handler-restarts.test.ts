@@ -22,7 +22,13 @@ const BROKERS = {
 function startService(brokers: string, topic: string, afterCommit: (value: string) => void) {
   const client = new Client({ brokers, logger: { warn: () => undefined } });
   const producer = client.producer({ transactionalId: topic });
-  const consumer = client.consumer({ groupId: topic, topics: [topic], autoCommit: false, value: string });
+  const consumer = client.consumer({
+    groupId: topic,
+    topics: [topic],
+    offsetReset: 'latest',
+    autoCommit: false,
+    value: string,
+  });
   const handle = async ({ value }) => {
     await producer.transaction(async (transaction) => {
       await transaction.send({ topic: 'invoices', value });

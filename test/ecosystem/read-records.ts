@@ -17,8 +17,9 @@ export async function readRecords(
   isolation: 'read_committed' | 'read_uncommitted' = 'read_committed',
 ): Promise<ConsumedRecord[]> {
   const consume = ['consume', topic, '--from-beginning', '--exit', '--json', '--isolation', isolation];
-  const { code, stdout } = await command.run(consume);
-  if (code !== 0) return [];
+  const { code, stdout, stderr } = await command.run(consume);
+  // A connector may be in the middle of a transaction.
+  if (code !== 0 && !stderr.includes('open transaction')) return [];
   const lines = stdout.split('\n').filter(Boolean);
   return lines
     .map((line) => JSON.parse(line) as ConsumedRecord)

@@ -100,7 +100,7 @@ export async function describe(brokers: string): Promise<Contents> {
       .find((each) => each.name === name)!
       .partitions.map(({ partition }) => ({ topic: name, partition }));
     const ends = await admin.listOffsets(partitions.map((each) => ({ ...each, at: 'latest' as const })));
-    await using consumer = client.consumer({ offsetReset: 'earliest' });
+    await using consumer = client.consumer({ offsetReset: 'earliest', isolation: 'read_uncommitted' });
     consumer.assign(partitions);
     const lines: string[] = [];
     const isAtEnd = (): boolean => ends.every((end) => (consumer.position(end) ?? 0n) >= end.offset);

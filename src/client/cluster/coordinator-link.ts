@@ -55,6 +55,7 @@ export class CoordinatorLink {
   readonly #connectionName: string;
   readonly #pending = new Set<PendingRequest>();
   #isClosed = false;
+  #heldJoins = 0;
   #coordinator: Promise<BrokerId> | undefined;
 
   constructor(cluster: Cluster, key: string, connectionName: string, kind: CoordinatedKind = 'group') {
@@ -84,6 +85,11 @@ export class CoordinatorLink {
     } finally {
       this.#pending.delete(pending);
     }
+  }
+
+  /** Whether the coordinator is holding a JoinGroup or SyncGroup request, as it does during a rebalance. */
+  get isJoinHeld(): boolean {
+    return this.#heldJoins > 0;
   }
 
   /** For a member that retries a heartbeat after `retryMs`. */
@@ -138,6 +144,7 @@ export class CoordinatorLink {
       // The response to a join comes only after the rebalance.
       if (purpose === 'join') {
         debug?.(`${about}: sending ${api.name}`);
+        this.#heldJoins++;
         timer = cluster.dependencies.clock.after(DEFERRED_AFTER_MS, () => {
           for (const contact of contacts) contact.onSuccess();
         });
@@ -158,6 +165,7 @@ export class CoordinatorLink {
       const isMissing = error instanceof SluiceError && error.code === 'BROKER_NOT_AVAILABLE';
       throw isMissing ? brokerError(ErrorCode.COORDINATOR_NOT_AVAILABLE, about) : error;
     } finally {
+      if (timer !== undefined) this.#heldJoins--;
       timer?.cancel();
     }
   }

@@ -43,6 +43,7 @@ import { Fetcher } from './fetching/fetcher.ts';
 import { readPosition } from './fetching/read-position.ts';
 import { ClassicMember } from './group/classic-member.ts';
 import { ConsumerMember } from './group/consumer-member.ts';
+import { JoinWatch } from './group/join-watch.ts';
 import type { GroupMembership, Subscription } from './group/membership.ts';
 import { re2PatternOf } from './group/re2-pattern.ts';
 import { includesTopic } from './group/subscribed-topics.ts';
@@ -398,6 +399,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
         if (value !== undefined) return { done: false, value };
         if (this.#fetcher.failure !== undefined) throw this.#fetcher.failure;
         if (this.#isAtEnd()) {
+          this.#reportOpenTransactions();
           this.#loopEnd = 'the consumer has read up to the end';
           return { done: true, value: undefined };
         }
@@ -514,6 +516,11 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     return assigned.length > 0 && assigned.every((each) => this.#delivery.isAtEnd(each));
   }
 
+  #reportOpenTransactions(): void {
+    const ends = this.#assigned.all.flatMap((each) => (each.isRevoked ? [] : (each.takeCutShort() ?? [])));
+    if (ends.length > 0) this.#options.onCutShort(ends);
+  }
+
   /**
    * Runs with the first request for a record, and when the program returns after it has exceeded `maxPollIntervalMs`.
    */
@@ -564,13 +571,25 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     this.#membership = membership;
     this.#offsetManager.setMembership(membership);
     const parts = { assigned, initial: this.#initial, offsetManager: this.#offsetManager, membership, subscription };
-    const groupStart = new GroupStart(this.#cluster, parts);
+    const groupStart = new GroupStart(this.#cluster, { ...parts, groupId: group!.groupId });
     this.#groupStart = groupStart;
     this.#fetcher.onTopicRecreated = () => membership.topicsChanged();
     this.#fetcher.confirmMembership = () => membership.confirm();
     void this.#loadInitialPartitions(first, () => membership.start());
     const checkMs = Math.min(MAX_POLL_CHECK_MS, maxPollIntervalMs / 4);
-    this.#pollIntervalTimer = this.#cluster.dependencies.clock.every(checkMs, () => this.#checkPollInterval());
+    const { clock } = this.#cluster.dependencies;
+    const joinWatch = new JoinWatch({
+      groupId: group!.groupId,
+      membership,
+      isHeld: () => this.#link!.isJoinHeld,
+      isUnassigned: () => assigned.count === 0 && subscription().kind === 'topics' && groupStart.missing === undefined,
+      warn: this.#options.onSlowJoin,
+      info: this.#cluster.log.info,
+    });
+    this.#pollIntervalTimer = clock.every(checkMs, () => {
+      this.#checkPollInterval();
+      joinWatch.check(clock.monotonicMs());
+    });
   }
 
   /**

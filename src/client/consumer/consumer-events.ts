@@ -31,14 +31,14 @@ export interface ConsumerEvents {
     /** `divergentOffset` as a number, or -1. */
     readonly endOffset: Offset;
   };
-  /** The consumer's position is out of range and is reset according to `offsetReset`. */
+  /** The consumer's position is out of range. It moves to the start of the log if it was below it, and otherwise follows `offsetReset`. */
   'out-of-range': TopicPartition & { readonly position: bigint; readonly newPosition: bigint };
   /**
    * The consumer is waiting for a record in tiered storage because the broker's object store is slow or unavailable.
    */
   'waiting-for-tier': TopicPartition & { readonly position: bigint };
   failed: GroupEvent & { readonly error: SluiceError };
-  /** Subscribed topics that did not exist when the consumer first looked them up. */
+  /** Subscribed topics that did not exist when the consumer first looked them up, or a pattern that matches only parts of names. */
   missing: GroupEvent & { readonly topics: readonly string[]; readonly isCreated: boolean };
 }
 

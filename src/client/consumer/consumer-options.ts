@@ -1,4 +1,4 @@
-/** Options of a consumer. Names and defaults follow Kafka's Java client. */
+/** Options of a consumer. Names follow Kafka's Java client, and so do the defaults, except for `offsetReset` and `isolation`. */
 
 import type { Offset, TopicPartition } from '../../common/base/units.ts';
 import {
@@ -21,6 +21,7 @@ import { rangeAssignor } from './assignors/range.ts';
 import { kafkaJSAssignor, roundRobinAssignor } from './assignors/round-robin.ts';
 import { cooperativeStickyAssignor, stickyAssignor } from './assignors/sticky.ts';
 import { type FetchOptions, type FetchSettings, fetchSettingChecks, resolveFetchOptions } from './fetching/options.ts';
+import { openTransactionsError, type StableEnd } from './fetching/stable-ends.ts';
 import type { GroupObserver, GroupSettings } from './group/group-settings.ts';
 
 const ASSIGNORS = {
@@ -32,8 +33,8 @@ const ASSIGNORS = {
 } as const satisfies Record<string, ClassicAssignor>;
 
 /**
- * Where to start when a partition has no committed offset or the offset is out of range. `withinMs` starts at the first
- * record no older than the given age.
+ * Where to start when a partition has no committed offset, or the offset is beyond the end of the log. `withinMs` starts at
+ * the first record no older than the given age.
  */
 export type OffsetReset = 'earliest' | 'latest' | 'none' | { readonly withinMs: number };
 
@@ -68,13 +69,16 @@ export interface ConsumerOptions extends FetchSettings {
   /** Time between background commits. Default 5000. */
   readonly autoCommitIntervalMs?: number;
   /**
-   * Where to start without a valid committed offset. Default `'latest'`, or `'earliest'` with `until: 'end'`. Unless
-   * this is `'none'`, partitions created after the consumer started are read from the beginning.
+   * Where to start without a valid committed offset. Default `'earliest'` with a `groupId` or with `until: 'end'`, and
+   * otherwise `'latest'`. Unless this is `'none'`, partitions created after the consumer started are read from the
+   * beginning, and a consumer whose next record has been deleted continues at the start of the log.
    */
   readonly offsetReset?: OffsetReset;
   /**
    * With `'end'`, iteration stops once every partition reaches the end offset it had when it was assigned, and a
-   * missing topic is an error. Default `'forever'`.
+   * missing topic is an error. With `read_committed`, the consumer first waits up to five seconds for open transactions.
+   * If one remains, iteration stops before it and rejects with OPEN_TRANSACTION, or only warns if you set `isolation`.
+   * Default `'forever'`.
    */
   readonly until?: 'end' | 'forever';
   /**
@@ -104,6 +108,10 @@ export interface ObservedConsumerOptions extends ConsumerOptions {
   readonly onReset?: (message: string) => void;
   /** Replaces the process warning about a record that has exceeded `maxPollIntervalMs`. */
   readonly onOverdue?: (what: string) => void;
+  /** Replaces the process warning about a rebalance that keeps the member waiting. */
+  readonly onSlowJoin?: (message: string) => void;
+  /** Replaces the error or warning about the open transactions at which `until: 'end'` has stopped. */
+  readonly onCutShort?: (ends: readonly StableEnd[]) => void;
   /** How long a rebalance waits for this member. Default: `maxPollIntervalMs`. */
   readonly rebalanceTimeoutMs?: number;
 }
@@ -124,6 +132,9 @@ export interface ResolvedConsumerOptions {
   readonly onLost: RebalanceCallback | undefined;
   readonly onOverdue: (what: string) => void;
   readonly onReset: (message: string) => void;
+  readonly onSlowJoin: (message: string) => void;
+  /** May throw. */
+  readonly onCutShort: (ends: readonly StableEnd[]) => void;
 }
 
 const offsetReset = either(
@@ -148,6 +159,8 @@ export function resolveConsumerOptions(
     joinsBatches,
     onOverdue,
     onReset,
+    onSlowJoin,
+    onCutShort,
     startOffsets,
     topicsFromBeginning,
     rebalanceTimeoutMs,
@@ -179,8 +192,8 @@ export function resolveConsumerOptions(
     ['topics', 'key', 'value'],
   );
   const { groupId, until = 'forever' } = options;
-  // With `until: 'end'`, starting at 'latest' would read nothing.
-  const reset = options.offsetReset ?? (until === 'end' ? 'earliest' : 'latest');
+  // At 'latest', a group would skip what was written to a partition before its first commit, and `until: 'end'` would read nothing.
+  const reset = options.offsetReset ?? (groupId !== undefined || until === 'end' ? 'earliest' : 'latest');
   const autoCommit = options.autoCommit ?? groupId !== undefined;
   if (groupId === '') throw invalidOption('groupId is empty', 'Set a group ID, or omit groupId.');
   if (autoCommit && groupId === undefined) throw invalidOption('autoCommit needs a group', 'Set groupId.');
@@ -190,6 +203,11 @@ export function resolveConsumerOptions(
     log.warn(
       `${what} for longer than maxPollIntervalMs (${maxPollIntervalMs}). The consumer is leaving group ${groupId} until processing finishes, and the record will be redelivered.`,
     );
+  const reportCutShort = (ends: readonly StableEnd[]): void => {
+    const error = openTransactionsError(ends, "set isolation: 'read_uncommitted'");
+    if (options.isolation === undefined) throw error;
+    log.warn(error.message);
+  };
   return {
     group: groupId === undefined ? undefined : resolveGroup(groupId, options),
     groupProtocol: options.groupProtocol ?? 'classic',
@@ -202,6 +220,7 @@ export function resolveConsumerOptions(
     createTopics: options.createTopics ?? false,
     fetch: resolveFetchOptions({
       ...options,
+      isolation: options.isolation ?? 'read_committed',
       whenOutOfRange,
       connectionName: `${connectionName}-fetch`,
       waitsForTopics: true,
@@ -211,6 +230,8 @@ export function resolveConsumerOptions(
     onLost: options.onLost ?? options.onRevoked,
     onOverdue: onOverdue ?? warnOfOverdue,
     onReset: onReset ?? ((message) => log.warn(groupId === undefined ? message : `group ${groupId}, ${message}`)),
+    onSlowJoin: onSlowJoin ?? log.warn,
+    onCutShort: onCutShort ?? reportCutShort,
   };
 }
 

@@ -29,6 +29,8 @@ export class SimulatedLogs {
   listedEpoch = 0;
   /** A fetch at this offset returns no records. */
   openTransactionAt: number | undefined;
+  /** The log start offset in responses to ListOffsets. */
+  startOffset = 0;
   /** The key of an appended value. */
   keyOf: (value: string) => Buffer | null = () => null;
   readonly #brokers: SimulatedBrokers;
@@ -48,7 +50,7 @@ export class SimulatedLogs {
           leaderEpoch: this.listedEpoch,
           offset:
             timestamp === -2
-              ? 0
+              ? this.startOffset
               : ((isolationLevel === 1 ? this.openTransactionAt : undefined) ?? this.end(name, partitionIndex)),
         })),
       })),

@@ -133,6 +133,9 @@ export function consumerOptions(config: ConsumerConfig) {
     autoCommitIntervalMs: undefined,
     offsetReset: 'latest',
     until: 'forever',
+    onCutShort: undefined,
+    // KafkaJS logs nothing while it waits for a rebalance.
+    onSlowJoin: () => undefined,
     signal: undefined,
     createTopics: isOn(config.allowAutoTopicCreation),
     isolation: config.readUncommitted ? 'read_uncommitted' : 'read_committed',

@@ -26,10 +26,10 @@ import { brokerError, invalidOption } from '../base/errors.ts';
 import { isSluice } from '../cluster/broker-connection.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { needsSluice, requireShareGroups } from '../share/broker-support.ts';
+import { startAtEarliest } from '../share/start-at-earliest.ts';
 import type { QueueOptions } from './queue.ts';
 import { BROKER_TIMEOUT_MS, untilEveryBroker } from './queue-definition.ts';
 import { OFFSET_RESET, type WantedConfig, wantedConfigs } from './queue-options.ts';
-import { startAtEarliest } from './start-at-earliest.ts';
 
 const TOPIC_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
 const DEFAULT_PREFIX = 'dlq.';

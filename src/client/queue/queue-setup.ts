@@ -4,12 +4,12 @@ import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { invalidOption } from '../base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { needsSluice } from '../share/broker-support.ts';
+import { startAtEarliest } from '../share/start-at-earliest.ts';
 import { mayReadTopic } from './admin/queue-counts.ts';
 import { BOUNDS_REMEDY, explained, isDenied, once, PlainSetup, PREFIX_REMEDY } from './plain-setup.ts';
 import type { QueueOptions, RateLimit } from './queue.ts';
 import { checkQueue, defineQueue, type QueueDefinition } from './queue-definition.ts';
 import { checkQueueOptions, rateConfigs, topicConfigs, type WantedConfig, wantedConfigs } from './queue-options.ts';
-import { startAtEarliest } from './start-at-earliest.ts';
 
 /** How often a worker checks whether its plain topic can now become a queue, for example after an upgrade. */
 const ADOPTION_RETRY_MS = 60_000;

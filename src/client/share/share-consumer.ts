@@ -30,6 +30,7 @@ import { type FetcherSettings, ShareFetcher } from './share-fetcher.ts';
 import { ShareRecord } from './share-record.ts';
 
 export interface ShareConsumerOptions<K = Buffer, V = Buffer> {
+  /** A group starts at the earliest offset, unless it has a position or its own `share.auto.offset.reset`. */
   readonly groupId: string;
   readonly topics: readonly string[];
   /** The key deserializer. By default, keys are `Buffer`s. */
@@ -113,6 +114,7 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
       maxWaitMs,
       maxBytes,
       renewsLocks,
+      setsDefaultStart: true,
       limitsRecords: this.#limitsRecords,
     };
     this.#deserializers = {

@@ -31,6 +31,8 @@ import { type SessionHost, type SessionSettings, ShareSession } from './share-se
 export interface FetcherSettings extends Omit<SessionSettings, 'memberId' | 'connectionName'> {
   readonly topics: readonly string[];
   readonly renewsLocks: boolean;
+  /** See `setDefaultStart`. A queue has set up its group already. */
+  readonly setsDefaultStart?: boolean;
 }
 
 export interface RecordReceiver {

@@ -18,6 +18,7 @@ import { CoordinatorLink } from '../cluster/coordinator-link.ts';
 import { isFinal } from '../cluster/retry-policy.ts';
 import { consumerReaction } from '../consumer/group/reactions.ts';
 import { requireShareGroups } from './broker-support.ts';
+import { setDefaultStart } from './default-start.ts';
 
 type Response = ResponseBody<typeof shareGroupHeartbeat>;
 export type Assignment = NonNullable<Response['assignment']>['topicPartitions'];
@@ -27,6 +28,7 @@ export interface MemberSettings {
   readonly memberId: string;
   readonly connectionName: string;
   readonly topics: readonly string[];
+  readonly setsDefaultStart?: boolean;
 }
 
 const JOIN = 0;
@@ -70,6 +72,11 @@ export class ShareMember {
   async run(onAssignment: (assignment: Assignment) => void): Promise<void> {
     const { options, dependencies } = this.#cluster;
     const signals = [this.#stop.signal, this.#cluster.closing];
+    if (this.#settings.setsDefaultStart) {
+      await setDefaultStart(this.#cluster, this.#settings, this.#stop.signal).catch((error: unknown) => {
+        if (!signals.some(({ aborted }) => aborted)) throw error;
+      });
+    }
     let failures = 0;
     let intervalLimitMs = FIRST_UNASSIGNED_INTERVAL_MS;
     while (!signals.some(({ aborted }) => aborted)) {

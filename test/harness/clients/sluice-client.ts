@@ -50,7 +50,7 @@ async function produce({
 async function consume({ topic, partitions, isolation, fetchBytes, file }: OperationWithFile<'consume'>): Promise<[]> {
   const topicPartitions = partitions.map(({ partition }) => ({ topic, partition }));
   const consumer = client.consumer({
-    isolation,
+    isolation: isolation ?? 'read_uncommitted',
     partitionMaxBytes: fetchBytes,
     offsetReset: 'earliest',
     maxWaitMs: 100,

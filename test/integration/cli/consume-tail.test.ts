@@ -44,8 +44,8 @@ it('counts records, not the offsets of transaction markers and aborted records',
     });
     await (at < 12 ? sending : assert.rejects(sending, /abort/));
   }
-  assert.equal(await values('consume gaps --tail 3'), '17 18 19');
-  assert.equal(await values('consume gaps --tail 3 --isolation read_committed'), '9 10 11');
+  assert.equal(await values('consume gaps --tail 3 --isolation read_uncommitted'), '17 18 19');
+  assert.equal(await values('consume gaps --tail 3'), '9 10 11');
 });
 
 it('rejects other starting positions, and counts that are out of range', async () => {

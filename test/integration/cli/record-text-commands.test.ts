@@ -178,7 +178,7 @@ describe('a search', () => {
       ['consume orders -e', /add --from-beginning/],
       ['consume orders -o 1:1', /excludes UNTIL/],
       ['consume orders -n 0', /omit --max/],
-      ['consume orders -e -g newcomers', /no committed offsets.*--from-beginning/],
+      ['consume orders -e -g newcomers -o end', /no committed offsets.*without --offset/],
       ['perf consume orders -o end', /--offset start, or --records/],
     ] as const) {
       const { code, stderr } = await sluice.run(line.split(' '));

@@ -142,6 +142,19 @@ describe('a slow reader', { concurrency: 2 }, () => {
     assert.deepEqual(await ended, { code: 0, stderr: '30,000 records\n' });
   });
 
+  it('is reported when a write of a group member has been blocked for five minutes', async (context) => {
+    const skipMinutes = `import timers from 'node:timers';
+      import { syncBuiltinESMExports } from 'node:module';
+      timers.setTimeout = (call, ms) => setTimeout(call, ms === 300000 ? 1000 : ms);
+      syncBuiltinESMExports();`;
+    const flags = ['--import', `data:text/javascript,${encodeURIComponent(skipMinutes)}`];
+    const { stdout, ended, said } = start(context, 'consume orders --group blocked --exit', { flags });
+    await once(stdout, 'readable');
+    await said(/the output has been blocked for 5 minutes, so group blocked makes no progress/);
+    assert.ok((await text(stdout)) === INPUT);
+    assert.equal((await ended).code, 0);
+  });
+
   it('is warned about five seconds after a signal, while it is still blocked', async (context) => {
     const { child, stdout, ended, said } = start(context, 'consume orders --from-beginning --group warned');
     await once(stdout, 'readable');

@@ -17,6 +17,7 @@ function trimmedLog(context: TestContext) {
   brokers.topics.push(topic);
   const logs = new SimulatedLogs(brokers);
   logs.append('orders', 0, [...'0123456789']);
+  logs.startOffset = 5;
   logs.refuse = (_, __, offset) => (offset < 5 ? ErrorCode.OFFSET_OUT_OF_RANGE : 0);
   const group = new SimulatedGroup(brokers, topic);
   const makeCluster = () => new Cluster({ bootstrapServers: 'b:1' }, brokers.dependencies);
@@ -46,9 +47,7 @@ test('a consumer warns once if its committed offset is out of range', async (con
   const { group, warnings, consume } = trimmedLog(context);
   group.committed.set('orders/0', 2);
   await consume();
-  assert.deepEqual(warnings, [
-    'group g, orders-0: offset 2 is not in the log any more; reading continues at offset 10',
-  ]);
+  assert.deepEqual(warnings, ['group g, orders-0: offset 2 is not in the log any more; reading continues at offset 5']);
 });
 
 test('a consumer without a committed offset starts without a warning', async (context) => {
@@ -73,6 +72,7 @@ test('a consumer warns once if its topic is recreated while it reads', async (co
   await consume(() => {
     topic.topicId = 'c8tRS7h4TJ2Vt43Dp85v2A';
     logs.partitions.clear();
+    logs.startOffset = 0;
     logs.refuse = () => 0;
   });
   assert.deepEqual(warnings, [
@@ -95,6 +95,6 @@ test("kafkajs's consumer warns through its logger", async (context) => {
   await during(consumer.subscribe({ topics: ['orders'] }));
   await during(consumer.run({ eachMessage: async () => undefined }));
   await during(consumer.disconnect());
-  assert.deepEqual(logged, ['orders-0: offset 2 is not in the log any more; reading continues at offset 10']);
+  assert.deepEqual(logged, ['orders-0: offset 2 is not in the log any more; reading continues at offset 5']);
   assert.deepEqual(warnings, []);
 });

@@ -64,7 +64,8 @@ export const openTransaction: State<Notes & { isOpen: boolean }> = {
   },
   async check(visit, notes) {
     // The last two records are behind the transaction, and wait for its end.
-    await assertVisible(visit, 'checkouts', notes.isOpen ? notes.visible.slice(0, -2) : notes.visible);
+    if (notes.isOpen) await assertVisible(visit, 'checkouts', notes.visible.slice(0, -2), readBeforeOpenTransaction);
+    else await assertVisible(visit, 'checkouts', notes.visible);
     await commitAndRead(visit, 'checkouts', notes);
     notes.hidden.push(...(await leaveOpen(visit)));
     notes.visible.push(...(await write(visit, 'checkouts', BOTH)));
@@ -103,7 +104,7 @@ async function commitAndRead(visit: Visit, topic: string, { visible, hidden }: N
 }
 
 /** The markers follow the response to a commit. Only that is waited for: a wrong record fails at once. */
-async function assertVisible(visit: Visit, topic: string, visible: readonly Noted[]): Promise<void> {
+async function assertVisible(visit: Visit, topic: string, visible: readonly Noted[], readAll = read): Promise<void> {
   const ends = BOTH.map(({ partition }) => ({ topic, partition, at: 'latest' as const }));
   await eventually(async () => {
     for (const end of await visit.reader.admin().listOffsets(ends, { isolation: 'read_committed' })) {
@@ -111,5 +112,27 @@ async function assertVisible(visit: Visit, topic: string, visible: readonly Note
       assert.ok(isStable, `the last stable offset of partition ${end.partition} stays at ${end.offset}`);
     }
   }, visit);
-  assertRecords(await read(visit, topic, { partitions: 2 }), visible);
+  assertRecords(await readAll(visit, topic, { partitions: 2 }), visible);
+}
+
+/** `until: 'end'` would wait five seconds for the transaction, after each action. */
+async function readBeforeOpenTransaction(visit: Visit, topic: string): Promise<Noted[]> {
+  const partitions = BOTH.map(({ partition }) => ({ topic, partition }));
+  await using consumer = visit.reader.consumer({ key: string, value: json(), offsetReset: 'earliest', maxWaitMs: 100 });
+  consumer.assign(partitions);
+  const found: Noted[] = [];
+  await Promise.race([
+    consumer.run(
+      ({ partition, offset, timestamp, key, value }) => void found.push({ partition, offset, timestamp, key, value }),
+    ),
+    eventually(
+      async () =>
+        assert.ok(
+          partitions.every((each) => consumer.lag(each) === 0),
+          'the read has not finished',
+        ),
+      visit,
+    ),
+  ]);
+  return found;
 }

@@ -170,7 +170,7 @@ const HARMLESS = {
 
 for (const [name, happen] of Object.entries(HARMLESS)) {
   scenario(
-    `${name} causes no warning`,
+    `${name} is not reported as an outage`,
     async (run) => {
       const service = new Service(run);
       service.isIdle = name === 'an idle cluster';
@@ -178,7 +178,9 @@ for (const [name, happen] of Object.entries(HARMLESS)) {
       ROLES.consumer(service, { groupId: 'other', groupProtocol: 'consumer' });
       await run.sleep(20_000);
       await happen(run);
-      assert.deepEqual([...service.warnings, ...service.recoveries], []);
+      const lines = [...service.warnings, ...service.recoveries].map((line) => line.split(' for ')[0]);
+      const slowJoin = `a consumer has been waiting to join group ${groupId}`;
+      assert.deepEqual(lines, name === 'a long rebalance' ? [slowJoin] : []);
     },
     THREE_PARTITIONS,
   );

@@ -4,6 +4,7 @@ import { Contact } from '../../base/contact.ts';
 import type { OffsetToCommit } from '../../cluster/committed-offsets.ts';
 import type { FetchedBatch } from '../fetching/fetched-batch.ts';
 import { type ReadPosition, readPosition } from '../fetching/read-position.ts';
+import { isCutShort, type StableEnd } from '../fetching/stable-ends.ts';
 import { type CommitScope, type Delivered, PartitionProgress } from './partition-progress.ts';
 
 /** The record or batch that the program is processing. It is processed when the program asks for the next one. */
@@ -26,6 +27,7 @@ export class AssignedPartition implements TopicPartition {
   /** Tracks failures of the start offset lookup. */
   readonly lookup = new Contact();
   #end: Offset | undefined;
+  #cutShort: StableEnd | undefined;
   #paused: boolean;
   #ownership: 'owned' | 'revoked' | 'lost' = 'owned';
   #revokedAtMs = Infinity;
@@ -71,8 +73,16 @@ export class AssignedPartition implements TopicPartition {
     return this.position?.deletedTopicId ?? this.position?.topicId ?? ZERO_UUID;
   }
 
-  onEndFound(end: Offset): void {
-    this.#end = end;
+  onEndFound(end: StableEnd): void {
+    this.#end = end.offset;
+    this.#cutShort = isCutShort(end) ? end : undefined;
+  }
+
+  /** Returns the end, once, if an open transaction keeps the consumer from records that it has not read. */
+  takeCutShort(): StableEnd | undefined {
+    const end = this.#cutShort;
+    this.#cutShort = undefined;
+    return end !== undefined && this.position!.next < end.before ? end : undefined;
   }
 
   /** Starts or continues at this position. */

@@ -15,7 +15,7 @@ import type { MetadataResponse } from '../../cluster/metadata-cache.ts';
 import { isFinal } from '../../cluster/retry-policy.ts';
 import { publish } from '../consumer-events.ts';
 import type { Subscription } from '../group/membership.ts';
-import { subscribedTopics } from '../group/subscribed-topics.ts';
+import { includesTopic, topicNames, whyNoMatch } from '../group/subscribed-topics.ts';
 
 /** How long joining the group waits until brokers have created the topics. */
 const CREATION_TIMEOUT_MS = 2000;
@@ -67,8 +67,10 @@ export class InitialPartitions {
   }
 
   async #requireMatch(subscription: Subscription): Promise<void> {
-    if ((await subscribedTopics(this.#cluster, subscription)).length > 0) return;
-    throw new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', 'no topic matches the subscription', {
+    const names = await topicNames(this.#cluster);
+    if (names.some((name) => includesTopic(subscription, name))) return;
+    const why = subscription.kind === 'pattern' ? whyNoMatch(subscription.pattern, names) : undefined;
+    throw new SluiceError('UNKNOWN_TOPIC_OR_PARTITION', `no topic matches the subscription${why ? `: ${why}` : ''}`, {
       remedy: 'Check the pattern, or create a topic first.',
     });
   }

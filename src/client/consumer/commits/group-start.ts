@@ -12,6 +12,7 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import type { AssignedPartitions } from '../assignment/assigned-partitions.ts';
 import type { InitialPartitions } from '../assignment/initial-partitions.ts';
 import type { GroupMembership, Subscription } from '../group/membership.ts';
+import { PatternWatch } from '../group/pattern-watch.ts';
 import { subscribedTopics, topicLayout } from '../group/subscribed-topics.ts';
 import type { OffsetManager } from './offset-manager.ts';
 
@@ -24,6 +25,7 @@ const OWNER_TIMEOUT_MS = 3000;
 const HAND_OVER_TIMEOUT_MS = 2000;
 
 export interface GroupStartParts {
+  readonly groupId: string;
   readonly assigned: AssignedPartitions;
   readonly initial: InitialPartitions;
   readonly offsetManager: OffsetManager;
@@ -34,6 +36,7 @@ export interface GroupStartParts {
 export class GroupStart {
   readonly #cluster: Cluster;
   readonly #parts: GroupStartParts;
+  readonly #pattern: PatternWatch;
   #checking: AbortController | undefined;
   #isStopped = false;
   #isCommitted = false;
@@ -43,19 +46,20 @@ export class GroupStart {
   constructor(cluster: Cluster, parts: GroupStartParts) {
     this.#cluster = cluster;
     this.#parts = parts;
+    this.#pattern = new PatternWatch(cluster, parts.groupId);
   }
 
-  /** Names the subscribed topics that do not exist; undefined if all do. */
+  /** Names the subscribed topics that do not exist, or a mistaken pattern. Undefined if there is neither. */
   get missing(): string | undefined {
     const topics = this.#missingTopics;
-    if (topics.length === 0) return undefined;
+    if (topics.length === 0) return this.#parts.assigned.count === 0 ? this.#pattern.problem : undefined;
     return `cannot find ${topics.length === 1 ? 'topic' : 'topics'} ${topics.join(', ')}`;
   }
 
   /** Why the group could still skip a record that is written now; undefined if it cannot. */
   get whyNotReady(): string | undefined {
     if (this.#isCommitted || !this.#parts.offsetManager.commitsStart) return undefined;
-    if (this.missing !== undefined)
+    if (this.#missingTopics.length > 0)
       return `${this.missing}. Check the name, create the topic, or set createTopics or offsetReset: 'earliest'`;
     return `committing the group's start offsets${this.#failure === undefined ? '' : `: ${messageOf(this.#failure)}`}`;
   }
@@ -64,6 +68,7 @@ export class GroupStart {
   onSubscribed(): void {
     this.#isCommitted = false;
     this.#missingTopics = this.#parts.initial.missingOf(this.#parts.subscription());
+    if (!this.#isStopped) this.#pattern.watch(this.#parts.subscription());
     this.check();
   }
 
@@ -77,6 +82,7 @@ export class GroupStart {
 
   stop(): void {
     this.#isStopped = true;
+    this.#pattern.stop();
     this.#checking?.abort();
   }
 

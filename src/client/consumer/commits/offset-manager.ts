@@ -27,7 +27,7 @@ import {
   refreshTopics,
 } from '../../cluster/committed-offsets.ts';
 import type { CoordinatorLink } from '../../cluster/coordinator-link.ts';
-import { listOffsets } from '../../cluster/list-offsets.ts';
+import { listOffsetsAt } from '../../cluster/list-offsets.ts';
 import type { ConsumedOffsets } from '../../cluster/transactional-consumer.ts';
 import { type AssignedPartition, offsetsToCommit } from '../assignment/assigned-partition.ts';
 import type { AssignedPartitions } from '../assignment/assigned-partitions.ts';
@@ -35,6 +35,7 @@ import type { InitialPartitions } from '../assignment/initial-partitions.ts';
 import type { CommitCounters } from '../consumer-counters.ts';
 import { publish, publishCommitted } from '../consumer-events.ts';
 import type { ResolvedConsumerOptions } from '../consumer-options.ts';
+import { findStableEnds, type StableEnd } from '../fetching/stable-ends.ts';
 import { resolveReset } from '../fetching/start-position.ts';
 import { type GroupMembership, NO_MEMBER } from '../group/membership.ts';
 import { PendingCommits, type PendingOffset } from './pending-commits.ts';
@@ -442,10 +443,10 @@ export class OffsetManager {
   }
 
   /** The ends of the logs, in the same order. Rejects with UNKNOWN_TOPIC_OR_PARTITION if a partition does not exist. */
-  async findEnds(partitions: readonly TopicPartition[], lookup: Lookup): Promise<Offset[]> {
-    const { isolation } = this.#options.fetch;
-    const requests = partitions.map(({ topic, partition }) => ({ topic, partition, at: 'latest' as const }));
-    return (await listOffsets(this.#cluster, requests, { isolation, ...lookup })).map(({ offset }) => offset);
+  async findEnds(partitions: readonly TopicPartition[], lookup: Lookup): Promise<StableEnd[]> {
+    if (this.#options.fetch.isolation === 'read_committed') return findStableEnds(this.#cluster, partitions, lookup);
+    const ends = await listOffsetsAt(this.#cluster, partitions, 'latest', lookup);
+    return ends.map(({ topic, partition, offset }) => ({ topic, partition, offset, before: offset }));
   }
 
   /**

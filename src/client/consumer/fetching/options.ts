@@ -1,4 +1,4 @@
-/** How a consumer or a partition reader fetches records. If Kafka has the same option, the name and the default are Kafka's. */
+/** How a consumer or a partition reader fetches records. If Kafka has the same option, the name is Kafka's. */
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import { atLeast, type Check, flag, oneOf, text } from '../../base/arguments.ts';
 import type { Isolation } from '../../cluster/list-offsets.ts';
@@ -6,7 +6,7 @@ import type { OutOfRangePolicy, StartPosition } from './start-position.ts';
 
 /** How records are fetched. */
 export interface FetchSettings {
-  /** `'read_committed'` hides the records of open and aborted transactions. Default `'read_uncommitted'`. */
+  /** `'read_committed'`, the default, hides the records of open and aborted transactions. */
   readonly isolation?: Isolation;
   /** The maximum time a broker waits for `minBytes` to accumulate. Default 500. */
   readonly maxWaitMs?: number;
@@ -45,6 +45,8 @@ export const fetchSettingChecks: { readonly [Name in keyof FetchSettings]-?: Che
 };
 
 export interface ReaderOptions extends FetchSettings {
+  /** Default `'read_uncommitted'`, unlike that of a consumer. */
+  readonly isolation?: Isolation;
   /** Topics, or single partitions of them. */
   readonly partitions: readonly (string | TopicPartition)[];
   /** Where to start, for all partitions or for each. Default `'earliest'`. */
@@ -54,7 +56,7 @@ export interface ReaderOptions extends FetchSettings {
    * reading of a partition stops, or Infinity. Default `'forever'`.
    */
   readonly until?: 'end' | 'forever' | ((partition: TopicPartition) => Offset);
-  /** Where to continue if the fetch offset is out of range. Default `'fail'`. */
+  /** Default `'fail'`. */
   readonly whenOutOfRange?: OutOfRangePolicy;
   /** See `FetchOptions`. Default: `operationTimeoutMs` of the cluster. */
   readonly tierTimeoutMs?: number;

@@ -18,7 +18,7 @@ import { partitionError, topicRecreatedError, truncationError } from './fetch-er
 import type { FetchTarget } from './fetch-request.ts';
 import type { FetchOptions } from './options.ts';
 import type { ReadPosition } from './read-position.ts';
-import { type OutOfRangePolicy, resolveReset } from './start-position.ts';
+import { type OutOfRangePolicy, resolveOutOfRange } from './start-position.ts';
 import { checkPositions, type Divergence, distrustDenial } from './truncation-check.ts';
 
 /** The fetcher's interface to its components. */
@@ -151,9 +151,8 @@ export class PositionRecovery {
     position.request = 'lookup';
     const { cluster, options } = this.#context;
     const onFailure = (error: SluiceError): void => position.contact.onDelay(error);
-    resolveReset(cluster, [position], policy, { isolation: options.isolation, onFailure }).then(
-      ([found]) => {
-        const { offset, leaderEpoch: epoch } = found!;
+    resolveOutOfRange(cluster, position, policy, { isolation: options.isolation, onFailure }).then(
+      ({ offset, leaderEpoch: epoch }) => {
         position.request = undefined;
         position.topicId = newTopicId ?? position.topicId;
         position.validatedEpoch = epoch;

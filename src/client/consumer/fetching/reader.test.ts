@@ -225,13 +225,13 @@ test('continues after a leader change, a lost connection and an unknown topic id
     assert.deepEqual(await offsetsOf(reader), range(0, 90));
   }));
 
-test('an out-of-range offset fails or resets to either end of the log, depending on the options', () =>
+test('an offset below the log fails or moves to its start, depending on the options', () =>
   withRecords(1, 10, async ({ open, records }) => {
     records.start = 12;
     const gone = { from: { offset: 2 } };
     await assert.rejects(offsetsOf(await open(gone)), failsWith('OFFSET_OUT_OF_RANGE'));
     assert.deepEqual(await offsetsOf(await open({ ...gone, whenOutOfRange: 'earliest' })), range(12, 30));
-    assert.deepEqual(await offsetsOf(await open({ ...gone, whenOutOfRange: 'latest' })), []);
+    assert.deepEqual(await offsetsOf(await open({ ...gone, whenOutOfRange: 'latest' })), range(12, 30));
   }));
 
 test('delivers the batches before a corrupt batch, and then fails', () =>
@@ -279,9 +279,11 @@ test('an aborted reader fails with ABORTED, and a closed reader ends normally', 
 test('progress() returns the next offset and the high watermark', () =>
   withRecords(1, 4, async ({ open }) => {
     const reader = await open();
-    assert.deepEqual(reader.progress(), [{ topic: 'orders', partition: 0, next: 0, highWatermark: -1 }]);
+    assert.deepEqual(reader.progress(), [{ topic: 'orders', partition: 0, next: 0, highWatermark: -1, endOffset: -1 }]);
     await offsetsOf(reader);
-    assert.deepEqual(reader.progress(), [{ topic: 'orders', partition: 0, next: 12, highWatermark: 12 }]);
+    assert.deepEqual(reader.progress(), [
+      { topic: 'orders', partition: 0, next: 12, highWatermark: 12, endOffset: 12 },
+    ]);
   }));
 
 test('a batch has the codec that it was compressed with', () =>

@@ -4,7 +4,7 @@
  */
 import { SluiceError } from '../../../common/base/errors.ts';
 import { onAbort } from '../../../common/base/scheduling/waiting.ts';
-import type { Offset, TopicPartition } from '../../../common/base/units.ts';
+import type { TopicPartition } from '../../../common/base/units.ts';
 import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
 import { aborted } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
@@ -54,15 +54,15 @@ export class PartitionReader implements AsyncIterable<ConsumedRecord>, AsyncDisp
   }
 
   /**
-   * The partitions with the offset of the next fetch and the last known high watermark, which is -1 before the first
-   * response.
+   * The partitions with the offset of the next fetch and their last known ends, which are -1 before the first response.
    */
-  progress(): readonly (TopicPartition & { readonly next: Offset; readonly highWatermark: Offset })[] {
-    return this.#positions.map(({ topic, partition, next, highWatermark }) => ({
+  progress(): readonly Readonly<Pick<ReadPosition, 'topic' | 'partition' | 'next' | 'highWatermark' | 'endOffset'>>[] {
+    return this.#positions.map(({ topic, partition, next, highWatermark, endOffset }) => ({
       topic,
       partition,
       next,
       highWatermark,
+      endOffset,
     }));
   }
 

@@ -12,7 +12,10 @@ export type StartPosition =
   /** This many offsets before the end of the log, or its start if it has fewer. */
   | { readonly last: number };
 
-/** Where to continue if the fetch offset is out of range: an end of the log, or the first record within a time span. */
+/**
+ * Where to continue if the fetch offset is beyond the log: at one of its ends, or at the first record within a time span. Below
+ * the log, every policy but `'fail'` continues at its start.
+ */
 export type OutOfRangePolicy = 'earliest' | 'latest' | 'fail' | { readonly withinMs: number };
 
 interface OffsetWithEpoch {
@@ -72,6 +75,18 @@ export async function resolveReset(
   const since = cluster.dependencies.clock.wallMs() - policy.withinMs;
   const [found, ends] = await Promise.all([findOffsets(since), findEnds(cluster, partitions, options)]);
   return found.map(({ offset }, index) => (offset < 0 ? ends[index]! : { offset, leaderEpoch: -1 }));
+}
+
+/** Like `resolveReset`, for a position that is out of range. One that retention has overtaken skips no remaining record. */
+export async function resolveOutOfRange(
+  cluster: Cluster,
+  position: TopicPartition & { readonly next: Offset },
+  policy: Exclude<OutOfRangePolicy, 'fail'>,
+  options: LookupSettings,
+): Promise<OffsetWithEpoch> {
+  const [start] = await resolveReset(cluster, [position], 'earliest', options);
+  if (policy === 'earliest' || position.next < start!.offset) return start!;
+  return (await resolveReset(cluster, [position], policy, options))[0]!;
 }
 
 /**

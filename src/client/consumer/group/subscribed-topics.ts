@@ -7,11 +7,15 @@ import type { Subscription } from './membership.ts';
 /** Names of the subscribed topics. A pattern or function does not match internal topics. */
 export async function subscribedTopics(cluster: Cluster, subscription: Subscription): Promise<string[]> {
   if (subscription.kind === 'topics') return [...new Set(subscription.topics)].sort();
+  return (await topicNames(cluster)).filter((name) => includesTopic(subscription, name));
+}
+
+/** The topics that a pattern or function can match, sorted by name. */
+export async function topicNames(cluster: Cluster): Promise<string[]> {
   const { topics } = await cluster.fetchMetadata(undefined);
   return topics
     .filter(({ errorCode, isInternal }) => errorCode === ErrorCode.NONE && !isInternal)
     .map(({ name }) => name ?? '')
-    .filter((name) => includesTopic(subscription, name))
     .sort();
 }
 
@@ -23,6 +27,13 @@ export function includesTopic(subscription: Subscription, name: string): boolean
 /** The whole name has to match, as in Kafka's Java client. */
 function matches(pattern: RegExp, name: string): boolean {
   return new RegExp(`^(?:${pattern.source})$`, pattern.flags.replace(/[gy]/g, '')).test(name);
+}
+
+/** For a pattern that matches none of these names. Undefined unless it matches a part of one. */
+export function whyNoMatch(pattern: RegExp, names: readonly string[]): string | undefined {
+  const example = names.find((name) => name.search(pattern) >= 0);
+  if (example === undefined) return undefined;
+  return `the pattern ${pattern} must match the whole name of a topic, but matches only a part of ${example}; use .* for the rest`;
 }
 
 /** Partition counts and racks of the existing topics, which the leader needs for the assignment. */

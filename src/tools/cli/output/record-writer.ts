@@ -14,11 +14,20 @@ const SMALL_WRITE_BYTES = 4 * 1024;
 const FAST_AFTER_BYTES = 2 ** 20;
 const SLOW_WRITE_MS = 100;
 const YIELD_INTERVAL_MS = 100;
+const BLOCKED_AFTER_MS = 300_000;
+
+export interface RecordWriterOptions {
+  /** Whether the caller commits what is written. */
+  readonly commits?: boolean;
+  /** Called when one write has been waiting for five minutes. */
+  readonly onBlocked?: ((blockedMs: number) => void) | undefined;
+}
 
 export class RecordWriter {
   readonly #sink: ByteSink;
   readonly #failure = new AbortController();
   readonly #startsSmall: boolean;
+  readonly #onBlocked: RecordWriterOptions['onBlocked'];
   #chunks: Uint8Array[] = [];
   #bytes = 0;
   #bytesSinceSlowWrite = 0;
@@ -26,8 +35,9 @@ export class RecordWriter {
   #isFlushPlanned = false;
   #flushed: Promise<void> = Promise.resolve();
 
-  /** The path `-` is standard output. `commits` says that the caller commits what is written. Throws OUTPUT_FAILED. */
-  constructor(path: string, { commits = false } = {}) {
+  /** The path `-` is standard output. Throws OUTPUT_FAILED. */
+  constructor(path: string, { commits = false, onBlocked }: RecordWriterOptions = {}) {
+    this.#onBlocked = onBlocked;
     this.#sink = createByteSink(path);
     this.#startsSmall = commits && hasReader(path);
     if (path === STANDARD_STREAM) leaveOutputErrorsToWriter();
@@ -71,7 +81,13 @@ export class RecordWriter {
 
   async #writeNow(output: Uint8Array): Promise<void> {
     const startMs = systemClock.monotonicMs();
-    await this.#sink.write(output);
+    const onBlocked = this.#onBlocked;
+    const timer = onBlocked && systemClock.after(BLOCKED_AFTER_MS, () => onBlocked(BLOCKED_AFTER_MS));
+    try {
+      await this.#sink.write(output);
+    } finally {
+      timer?.cancel();
+    }
     const endMs = systemClock.monotonicMs();
     const isSlow = endMs - startMs > SLOW_WRITE_MS;
     this.#bytesSinceSlowWrite = isSlow ? 0 : this.#bytesSinceSlowWrite + output.length;

@@ -32,7 +32,7 @@ export async function consumeRecords(topics: readonly string[], options: Consume
   using _ = reportTierWaits();
   try {
     if (options.group !== undefined) {
-      await consumeAsMember(cluster, patterns === undefined ? topics : anyOf(patterns), settings, printer);
+      await consumeAsMember(cluster, patterns === undefined ? topics : anyOf(topics), settings, printer);
     } else {
       const names = patterns === undefined ? topics : await matchingTopics(cluster, patterns);
       if (!(await readPartitions(cluster, await allowedTopics(cluster, names, 'read'), settings, printer))) return;
@@ -83,8 +83,9 @@ async function hasTopics(
   return (await matchingTopics(cluster, patterns).catch(recoverWith([]))).length > 0;
 }
 
-function anyOf(patterns: readonly RegExp[]): RegExp {
-  return new RegExp(patterns.map(({ source }) => source).join('|'), 'u');
+/** Without anchors, because the consumer matches whole names, and warns if only parts of them match. */
+function anyOf(patterns: readonly string[]): RegExp {
+  return new RegExp(patterns.join('|'), 'u');
 }
 
 function reportTierWaits(): Disposable {

@@ -47,7 +47,9 @@ export function addConsumeCommand(program: Command): void {
     program
       .command('consume')
       .argument('<topics...>')
-      .description('consume and print records from topics; reads only new records unless --offset is specified'),
+      .description(
+        'consume and print records from topics; reads only new records unless --offset or --group is specified',
+      ),
   )
     .option('-o, --offset <offset>', 'starting offset or offset range (see Offsets)')
     .option('--from-beginning', 'read from the earliest offset; equivalent to --offset start', false)
@@ -59,7 +61,11 @@ export function addConsumeCommand(program: Command): void {
         "print this many of the newest records by timestamp, chosen from each partition's last records, and exit",
       ).conflicts(['group', 'offset', 'fromBeginning']),
     )
-    .option('-e, --exit', 'stop at the end of the log instead of waiting for new records', false)
+    .option(
+      '-e, --exit',
+      'stop at the end of the log instead of waiting for new records; fail if an open transaction hides records for 5 s',
+      false,
+    )
     .option('--idle <duration>', 'stop if no record arrives within this duration; fail if records remain unread')
     .option('-f, --format <format>', 'output format: value, key-value, json, or a template (see Formats)', 'value')
     .option(
@@ -89,7 +95,7 @@ export function addConsumeCommand(program: Command): void {
         'isolation level; read_committed hides records from open and aborted transactions',
       )
         .choices(['read_uncommitted', 'read_committed'])
-        .default('read_uncommitted'),
+        .default('read_committed'),
     )
     .option('--rack <rack>', 'read from replicas in this rack, if the brokers have a rack-aware replica selector')
     .optionsGroup('Schemas:')
@@ -111,7 +117,7 @@ export function addConsumeCommand(program: Command): void {
     .optionsGroup('Consumer group:')
     .option(
       '-g, --group <group>',
-      'join this consumer group and resume from its committed offsets; --offset applies to partitions with no committed offset',
+      'join this consumer group and resume from its committed offsets; partitions without one start at --offset, by default the earliest',
     )
     .addOption(
       new Option('--group-protocol <protocol>', 'group rebalance protocol; consumer selects the KIP-848 protocol')

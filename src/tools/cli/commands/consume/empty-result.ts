@@ -2,6 +2,7 @@
 
 import { groupOffsets } from '../../../../client/admin/groups.ts';
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
+import { includesTopic } from '../../../../client/consumer/group/subscribed-topics.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { recoverWith } from '../../../../common/base/errors.ts';
 import { shellCommand } from '../../../../common/base/text/shell-command.ts';
@@ -30,17 +31,20 @@ export async function whyEmptyForGroup(
   cluster: Cluster,
   group: string,
   topics: RegExp | readonly string[],
-  startsAtEnd: boolean,
+  range: OffsetRange | undefined,
 ): Promise<string | undefined> {
+  if (range === undefined) return undefined;
+  const startsAtEnd = range.from.at === 'end';
   const offsets = await groupOffsets(cluster, group).catch(recoverWith(undefined));
-  const isSubscribed = (topic: string) => (topics instanceof RegExp ? topics.test(topic) : topics.includes(topic));
+  const isSubscribed = (topic: string) =>
+    topics instanceof RegExp ? includesTopic({ kind: 'pattern', pattern: topics }, topic) : topics.includes(topic);
   if (offsets?.some(({ topic }) => isSubscribed(topic))) {
     return startsAtEnd
       ? undefined
       : 'committed offsets override --from-beginning and --offset; omit --group, or rewind the group with sluice groups reset-offsets';
   }
   if (offsets === undefined || !startsAtEnd) return undefined;
-  return `the group had no committed offsets, so ${AT_END}; start a new group with --from-beginning, or rewind this one with sluice groups reset-offsets`;
+  return `the group had no committed offsets, so ${AT_END}; start a new group without --offset, or rewind this one with sluice groups reset-offsets`;
 }
 
 /** For a user who is waiting at the end of the log and has seen no record. */

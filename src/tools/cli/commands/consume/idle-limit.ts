@@ -9,6 +9,7 @@ import type { Clock, Timer } from '../../../../common/base/clock.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { formatCounted } from '../../../../common/base/text/quantities.ts';
 import { printWarning } from '../../output/output.ts';
+import { describeHiddenRecords } from './open-transactions.ts';
 import type { PartitionLag, RecordSource } from './record-source.ts';
 
 /** The limit has ended a read that was not complete. */
@@ -71,8 +72,11 @@ export class IdleLimit<Batch> {
     const nowMs = this.#clock.monotonicMs();
     const sinceMs = earlier?.lag === lag ? earlier.sinceMs : nowMs;
     if (status.state === 'joining') this.#start();
-    else if (open.length === 0) this.#stop();
-    else if (nowMs - sinceMs < GRACE_MS) this.#after(POLL_INTERVAL_MS, () => this.#expire({ lag, sinceMs }));
+    else if (open.length === 0) {
+      const hidden = describeHiddenRecords(status);
+      if (hidden !== undefined) printWarning(hidden);
+      this.#stop();
+    } else if (nowMs - sinceMs < GRACE_MS) this.#after(POLL_INTERVAL_MS, () => this.#expire({ lag, sinceMs }));
     else if (lag > 0) this.#stop(unreadRecords(open, lag));
     else {
       printWarning(`${formatPartitions(open)} did not respond, so records may remain unread`);

@@ -19,6 +19,7 @@ import { printMessage, printWarning } from '../../output/output.ts';
 import type { ReadSettings } from './consume-options.ts';
 import { whyEmptyForGroup } from './empty-result.ts';
 import { findMemberObstacle } from './member-obstacle.ts';
+import { reportCutShort } from './open-transactions.ts';
 import { type PrintedBatch, printSource } from './read-loop.ts';
 import type { RecordPrinter } from './record-printer.ts';
 import { createMember, type SourceStatus } from './record-source.ts';
@@ -39,8 +40,7 @@ export async function consumeAsMember(
     printMessage(
       `${obstacle.message}; waiting. With --exit and without --group, the available partitions are read immediately.`,
     );
-  else if (options.exit)
-    printer.emptyReason = await whyEmptyForGroup(cluster, options.group!, topics, offsetResetOf(range) === 'latest');
+  else if (options.exit) printer.emptyReason = await whyEmptyForGroup(cluster, options.group!, topics, range);
   const { consumer, status: memberStatus } = createMember(cluster, {
     groupId: options.group,
     groupProtocol: options.groupProtocol,
@@ -54,6 +54,8 @@ export async function consumeAsMember(
     maxPollIntervalMs: Infinity,
     rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
     onReset: printMessage,
+    onSlowJoin: printWarning,
+    onCutShort: reportCutShort,
     onRevoked: (partitions) => {
       const repeated = partitions.filter((each) => consumer.partitions.get(each)?.progress.hasUncommittedRecords);
       if (options.commit && repeated.length > 0)
@@ -108,7 +110,7 @@ function* recordsOf(joined: FetchedBatch): Generator<ConsumedRecord> {
 }
 
 function offsetResetOf(range: OffsetRange | undefined): OffsetReset {
-  const from = range?.from ?? { at: 'end' };
+  const from = range?.from ?? { at: 'start' };
   if (from.at === 'time') return { withinMs: Math.max(0, systemClock.wallMs() - from.time) };
   return from.at === 'start' ? 'earliest' : 'latest';
 }

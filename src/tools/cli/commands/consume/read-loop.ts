@@ -8,6 +8,7 @@ import { printMessage } from '../../output/output.ts';
 import type { ConsumeOptions, ReadSettings } from './consume-options.ts';
 import { howToReadEarlier } from './empty-result.ts';
 import { IdleLimit } from './idle-limit.ts';
+import { describeHiddenRecords } from './open-transactions.ts';
 import type { RecordPrinter } from './record-printer.ts';
 import type { RecordSource } from './record-source.ts';
 
@@ -72,8 +73,11 @@ function noteEnd(source: PrintedSource, options: ConsumeOptions, printer: Record
   let timer: Timer;
   const checkLater = (countBefore: number): void => {
     timer = systemClock.after(END_CHECK_INTERVAL_MS, () => {
-      if (printer.count > countBefore || source.status().state !== 'at-end') return checkLater(printer.count);
+      const status = source.status();
+      if (printer.count > countBefore || status.state !== 'at-end') return checkLater(printer.count);
       printer.explainIfEmpty();
+      const hidden = describeHiddenRecords(status);
+      if (hidden !== undefined) return printMessage(`${hidden}; waiting`);
       const advice = (countBefore === 0 && howToReadEarlier(options)) || '--exit stops here.';
       printMessage(colours.dim(`At the end of the log. Waiting for new records until Ctrl-C. ${advice}`));
     });

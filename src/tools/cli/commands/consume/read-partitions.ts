@@ -2,20 +2,25 @@
 
 import { incompleteResult, readablePartitions } from '../../../../client/admin/availability.ts';
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
+import { describeOpenTransactions } from '../../../../client/consumer/fetching/stable-ends.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { onAbort } from '../../../../common/base/scheduling/waiting.ts';
 import type { TopicPartition } from '../../../../common/base/units.ts';
 import { type ResolvedRange, resolveOffsetRange } from '../../input/offset-range.ts';
-import { printMessage, reportError } from '../../output/output.ts';
+import { printMessage, printWarning, reportError } from '../../output/output.ts';
 import type { ReadSettings } from './consume-options.ts';
 import { whyEmptySelection } from './empty-result.ts';
 import { IdleLimit } from './idle-limit.ts';
+import { committedRanges, reportCutShort } from './open-transactions.ts';
 import { printBatch, printSource } from './read-loop.ts';
 import type { RecordPrinter } from './record-printer.ts';
 import { openPartitions } from './record-source.ts';
 import { readTail } from './tail.ts';
+
+/** `--tail` is a quick look, so it waits only for a transaction that is about to end. */
+const TAIL_WAIT_MS = 500;
 
 /** Resolves to false if it was interrupted before it had any result. */
 export async function readPartitions(
@@ -33,27 +38,33 @@ export async function readPartitions(
   );
   const spec = range ?? { from: { at: tail === undefined ? 'end' : 'start' }, until: undefined };
   if (tail === undefined) printer.emptyReason = whyEmptySelection(range, options.exit);
-  const ranges = await resolveOffsetRange(new Admin(cluster), partitions, spec, {
-    isolation: options.isolation,
+  const awaitsTransactions = options.isolation === 'read_committed' && (stopAtEnd || spec.until !== undefined);
+  const wanted = await resolveOffsetRange(new Admin(cluster), partitions, spec, {
+    isolation: awaitsTransactions ? 'read_uncommitted' : options.isolation,
     stopAtEnd,
     onOutside: printMessage,
   });
-  const open = (wanted: readonly ResolvedRange[]) =>
-    openPartitions(cluster, wanted, { isolation: options.isolation, rack: options.rack, whenOutOfRange: 'fail' });
+  const { ranges, cutShort } = awaitsTransactions
+    ? await committedRanges(cluster, wanted, spec, tail === undefined ? undefined : TAIL_WAIT_MS)
+    : { ranges: wanted, cutShort: [] };
+  const open = (parts: readonly ResolvedRange[]) =>
+    openPartitions(cluster, parts, { isolation: options.isolation, rack: options.rack, whenOutOfRange: 'fail' });
   if (tail === undefined) {
     await printSource(await open(ranges), settings, printer);
+    if (cutShort.length > 0 && printer.count < printer.max) reportCutShort(cutShort);
     return true;
   }
   const interruption = new AbortController();
   using _ = printer.onInterrupted(() => interruption.abort());
   const { signal } = interruption;
-  async function* read(wanted: readonly ResolvedRange[]) {
-    const source = await open(wanted);
+  async function* read(parts: readonly ResolvedRange[]) {
+    const source = await open(parts);
     using _ = { [Symbol.dispose]: onAbort(signal, () => void source.close()) };
     yield* new IdleLimit(systemClock, settings.idleMs, source).batches();
   }
   const newest = await readTail(ranges, tail, read, signal);
   await printBatch({ records: () => newest }, printer);
+  if (cutShort.length > 0) printWarning(`newer records may be missing: ${describeOpenTransactions(cutShort)}`);
   return newest.length > 0 || !signal.aborted;
 }
 

@@ -43,7 +43,11 @@ export class RecordPrinter {
     this.#ambiguousNulls = options.json ? [] : ambiguousNulls(options.format);
     this.#filter = recordFilter(options);
     this.#unpack = recordUnpacker(options.unpack);
-    this.#writer = new RecordWriter(options.output, { commits: options.group !== undefined && options.commit });
+    const { group, commit } = options;
+    this.#writer = new RecordWriter(options.output, {
+      commits: group !== undefined && commit,
+      onBlocked: group === undefined ? undefined : (blockedMs) => warnOfBlockedOutput(group, blockedMs),
+    });
   }
 
   /** Returns false if --max is reached. Returns a promise only if the caller must wait for the output or a schema. */
@@ -109,6 +113,12 @@ export class RecordPrinter {
   close(): Promise<void> {
     return this.#writer.close();
   }
+}
+
+function warnOfBlockedOutput(group: string, blockedMs: number): void {
+  printWarning(
+    `the output has been blocked for ${blockedMs / 60_000} minutes, so group ${group} makes no progress on the partitions of this command. Check the program that reads the output.`,
+  );
 }
 
 /**

@@ -5,8 +5,9 @@ import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { ConsumerCore } from '../../../../client/consumer/consumer-core.ts';
 import type { ObservedConsumerOptions } from '../../../../client/consumer/consumer-options.ts';
 import type { FetchedBatch } from '../../../../client/consumer/fetching/fetched-batch.ts';
+import type { ReadPosition } from '../../../../client/consumer/fetching/read-position.ts';
 import { PartitionReader } from '../../../../client/consumer/fetching/reader.ts';
-import { partitionName, type TopicPartition } from '../../../../common/base/units.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../../../common/base/units.ts';
 import type { ResolvedRange } from '../../input/offset-range.ts';
 
 export interface RecordSource<Batch> {
@@ -23,6 +24,8 @@ export type SourceStatus =
 export interface PartitionLag extends TopicPartition {
   /** Undefined if no broker has reported the end of the partition. */
   readonly lag: number | undefined;
+  /** Whether an open transaction hides records. They do not count as lag. */
+  readonly hasHiddenRecords?: boolean;
 }
 
 export async function openPartitions(
@@ -42,12 +45,10 @@ export async function openPartitions(
     const progress = reader.progress();
     const lags = progress.map((each) => {
       const { until, end } = rangeOf(each);
-      const known = each.highWatermark < 0 ? end : each.highWatermark;
-      // With read_committed, an open transaction may hide the records below the high watermark.
-      const readable = options.isolation === 'read_committed' ? Math.min(end, known) : known;
-      return { ...each, lag: Math.max(0, Math.min(until, readable) - each.next) };
+      const lag = Math.max(0, Math.min(until, each.endOffset < 0 ? end : each.endOffset) - each.next);
+      return { ...each, lag, hasHiddenRecords: hasHiddenRecords(each, until) };
     });
-    const isAtEnd = progress.every(({ next, highWatermark }) => highWatermark >= 0 && next >= highWatermark);
+    const isAtEnd = progress.every(({ next, endOffset }) => endOffset >= 0 && next >= endOffset);
     return { state: isAtEnd ? 'at-end' : 'reading', lags };
   };
   return { batches: reader.batches(), status, close: () => reader.close() };
@@ -86,8 +87,20 @@ export function createMember(
   const status = (): SourceStatus => {
     const reason = isJoining ? whyJoining() : undefined;
     if (reason !== undefined) return { state: 'joining', reason };
-    const lags = consumer.assignment.map((each) => ({ ...each, lag: consumer.lag(each) }));
+    const lags = consumer.partitions.all.map(({ topic, partition, position }) => ({
+      topic,
+      partition,
+      lag: consumer.lag({ topic, partition }),
+      hasHiddenRecords: position !== undefined && hasHiddenRecords(position, position.before),
+    }));
     return { state: lags.length > 0 && lags.every(({ lag }) => lag === 0) ? 'at-end' : 'reading', lags };
   };
   return { consumer, status };
+}
+
+function hasHiddenRecords(
+  position: Pick<ReadPosition, 'next' | 'endOffset' | 'highWatermark'>,
+  until: Offset,
+): boolean {
+  return Math.max(position.next, position.endOffset) < Math.min(until, position.highWatermark);
 }

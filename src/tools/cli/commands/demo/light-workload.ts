@@ -34,7 +34,6 @@ async function streamClicks(client: Client, { clicks: topic, analytics }: DemoNa
   const consumer = client.consumer({
     groupId: analytics,
     topics: [topic],
-    offsetReset: 'earliest',
     autoCommitIntervalMs: 2000,
     maxWaitMs: 2000,
   });

@@ -90,7 +90,7 @@ async function readPartitions(
 
 function joinGroup(cluster: Cluster, topic: string, { group, offset }: PerfConsumeOptions): BatchSource {
   const offsetReset = offset === 'end' ? 'latest' : 'earliest';
-  const { consumer, status } = createMember(cluster, { groupId: group, offsetReset });
+  const { consumer, status } = createMember(cluster, { groupId: group, offsetReset, isolation: 'read_uncommitted' });
   consumer.subscribe(topic);
   return { batches: consumer.batches(), total: undefined, status, close: () => consumer.close() };
 }
