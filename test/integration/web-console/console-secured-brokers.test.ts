@@ -84,8 +84,8 @@ describe('the console of three secured brokers', () => {
       (await browse('mixed', 'aborted=hide')).map(({ value }) => value?.text),
       Array(12).fill('committed'),
     );
-    assert.doesNotMatch((await download('mixed/export?aborted=hide')).text, /aborted/);
-    assert.match((await download('mixed/export')).text, /aborted/);
+    assert.doesNotMatch((await download('mixed/export')).text, /aborted/);
+    assert.match((await download('mixed/export?aborted=show')).text, /aborted/);
   });
 
   it('shows the records of an open transaction and those after it', async () => {
@@ -95,7 +95,20 @@ describe('the console of three secured brokers', () => {
       await transaction.send({ topic: 'ledger', value: 'inside' });
       await client.producer().send({ topic: 'ledger', value: 'after' });
       assert.deepEqual(await outcomes('from=oldest&aborted=hide'), ['before null', 'inside pending', 'after null']);
+      const [jsonl, csv] = await Promise.all([download('ledger/export'), download('ledger/export?format=csv')]);
+      for (const { text, headers } of [jsonl, csv]) {
+        const last =
+          '"This export is incomplete: the open transaction open hides the records of ledger-0 from offset 1"';
+        assert.equal(text.trimEnd().split('\n').at(-1), last);
+        assert.deepEqual(text.match(/before|inside|after/g), ['before']);
+        assert.match(String(headers['content-disposition']), /"ledger\.incomplete\./);
+      }
     });
+    assert.deepEqual((await download('ledger/export')).text.match(/before|inside|after|incomplete/g), [
+      'before',
+      'inside',
+      'after',
+    ]);
     await until(async () => (await outcomes('from=oldest'))[1] === 'inside committed', 'the record is committed');
   });
 

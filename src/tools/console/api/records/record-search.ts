@@ -29,6 +29,8 @@ export interface RecordSearch<T> extends MatchOptions<T> {
   readonly start: SearchStart;
   /** Leaves out the records of aborted transactions. */
   readonly hidesAborted: boolean;
+  /** The offset before which each partition ends. Default: its high watermark. */
+  readonly ends?: ReadonlyMap<number, Offset>;
   /** Infinity for all matching records. */
   readonly limit: number;
   /** Continues with new records until the signal fires. */
@@ -291,6 +293,7 @@ async function openScans<T>({
   topic,
   partitions,
   start,
+  ends,
   tierTimeoutMs,
   signal,
 }: RecordSearch<T>): Promise<PartitionScan<T>[]> {
@@ -301,13 +304,17 @@ async function openScans<T>({
       partitions.map((partition) => ({ topic, partition, at })),
       { signal, timeoutMs: typeof at === 'number' ? tierTimeoutMs : undefined },
     );
-  const [starts, ends, times] = await Promise.all([
+  const [starts, highWatermarks, times] = await Promise.all([
     find('earliest'),
     find('latest'),
     base.at === 'time' ? find(base.time) : undefined,
   ]);
   return partitions.map((partition, index) => {
-    const range = { partition, start: starts[index]!.offset, end: ends[index]!.offset };
+    const range = {
+      partition,
+      start: starts[index]!.offset,
+      end: ends?.get(partition) ?? highWatermarks[index]!.offset,
+    };
     const known = continued.get(partition);
     if (base.at === 'newest') return new PartitionScan(range, 'backward', known ?? range.end);
     if (known !== undefined) return new PartitionScan(range, 'forward', known);

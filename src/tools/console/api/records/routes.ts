@@ -1,8 +1,16 @@
 /** Routes for browsing, searching, producing, importing and exporting records. */
 
 import { Readable } from 'node:stream';
+import { incompleteResult, readablePartitions } from '../../../../client/admin/availability.ts';
 import type { ConsumedRecord } from '../../../../client/consumer/fetching/fetched-batch.ts';
+import {
+  describeOpenTransactions,
+  findStableEnds,
+  isCutShort,
+  type StableEnd,
+} from '../../../../client/consumer/fetching/stable-ends.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
 import { Download } from '../../../../server/http/responses.ts';
 import { choiceParameter, numberParameter } from '../../../../server/http/validation.ts';
@@ -79,7 +87,7 @@ function describeError(error: unknown): ErrorResponse['error'] {
 }
 
 async function exportRecords(request: ApiRequest): Promise<Download> {
-  const { query, params } = request;
+  const { query } = request;
   const format = choiceParameter(query, 'format', ['jsonl', 'csv'], 'jsonl');
   const limit = numberParameter(query, 'limit') ?? Infinity;
   const asked = query.get('from') ?? 'oldest';
@@ -99,20 +107,45 @@ async function exportRecords(request: ApiRequest): Promise<Download> {
     (record, _, decoded) => render(record, isDecoded ? decoded : undefined),
   );
   const contentType = format === 'csv' ? 'text/csv; charset=utf-8' : 'application/x-ndjson; charset=utf-8';
-  return new Download(
-    contentType,
-    exportedLines(search, format === 'csv' ? CSV_HEADER : ''),
-    `${params['name']}.${format}`,
-  );
+  const header = format === 'csv' ? CSV_HEADER : '';
+  if (query.get('aborted') === 'show')
+    return new Download(contentType, exportedLines(search, header), `${search.topic}.${format}`);
+  // The name of the file and its last line are all that a download can show to the user.
+  const { ends, cutShort } = await committedEnds(search);
+  const footer = cutShort.length === 0 ? '' : incompleteLine(cutShort);
+  const lines = exportedLines({ ...search, hidesAborted: true, ends }, header, footer);
+  return new Download(contentType, lines, `${search.topic}${footer === '' ? '' : '.incomplete'}.${format}`);
+}
+
+/** One quoted CSV cell, which no format takes for a record. */
+function incompleteLine(cutShort: readonly StableEnd[]): string {
+  return `"This export is incomplete: ${visibleText(describeOpenTransactions(cutShort)).replaceAll('"', '""')}"\n`;
+}
+
+/** Waits for the transactions that are open now. */
+async function committedEnds({ cluster, topic, partitions, signal }: RecordSearch<string>) {
+  const wanted = partitions.map((partition) => ({ topic, partition }));
+  const { unavailable } = await readablePartitions(cluster, wanted);
+  if (unavailable.length > 0) throw incompleteResult(unavailable);
+  const found = await findStableEnds(cluster, wanted, { signal });
+  return {
+    ends: new Map(found.map(({ partition, offset }) => [partition, offset])),
+    cutShort: found.filter(isCutShort),
+  };
 }
 
 /** Throws on a corrupt batch, so that an incomplete file is not mistaken for a complete one. */
-async function* exportedLines(search: RecordSearch<string>, header: string): AsyncGenerator<string, void, void> {
+async function* exportedLines(
+  search: RecordSearch<string>,
+  header: string,
+  footer = '',
+): AsyncGenerator<string, void, void> {
   if (header !== '') yield header;
   for await (const event of runCountedSearch(search)) {
     if (event.type === 'records') yield event.records.join('');
     else if (event.type === 'damage') throw event.error;
   }
+  if (footer !== '') yield footer;
 }
 
 /** Downloads one untruncated record in the export format, or the raw bytes of its key or value. */

@@ -13,7 +13,7 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
   const hasFilters = Object.keys(filters).length > 0;
   const [format, setFormat] = useState<'jsonl' | 'csv'>('jsonl');
   const [isFiltered, setFiltered] = useState(hasFilters);
-  // Exported files do not mark aborted records, so an import would turn them into ordinary records.
+  // Exported files do not mark uncommitted records, so an import would turn them into ordinary records.
   const [hasAborted, setAborted] = useState(false);
   const [isDecoded, setDecoded] = useState(false);
   const url = buildUrl(['api', 'topics', topic, 'export'], {
@@ -40,7 +40,7 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
         {hasFilters && (
           <Check label="Only records that match the current filters" isChecked={isFiltered} onChange={setFiltered} />
         )}
-        <Check label="Include records of aborted transactions" isChecked={hasAborted} onChange={setAborted} />
+        <Check label="Include records of open and aborted transactions" isChecked={hasAborted} onChange={setAborted} />
         <Check label="Decode keys and values as on the page" isChecked={isDecoded} onChange={setDecoded} />
         {isDecoded && <p class="quiet">Importing this file would produce JSON instead of the original bytes.</p>}
         <div class="actions">
