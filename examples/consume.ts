@@ -16,7 +16,6 @@ await using consumer = client.consumer({
   topics: ['orders'],
   key: string,
   value: json<Order>(),
-  offsetReset: 'earliest',
   onAssigned: (partitions) => console.log(`assigned: ${partitions.map(({ partition }) => partition).join(', ')}`),
 });
 

@@ -10,7 +10,6 @@ await using consumer = client.consumer({
   topics: ['greetings'],
   key: string,
   value: string,
-  offsetReset: 'earliest',
 });
 for await (const { value } of consumer) {
   console.log(value);

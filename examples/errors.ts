@@ -21,7 +21,6 @@ await using consumer = client.consumer({
   topics: ['events'],
   key: json<string>(),
   value: json<{ fine: boolean }>(),
-  offsetReset: 'earliest',
 });
 let seen = 0;
 for await (const record of consumer) {

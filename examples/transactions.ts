@@ -20,8 +20,6 @@ await using orders = client.consumer({
   groupId: 'invoices',
   topics: ['paid-orders'],
   value: json<Order>(),
-  offsetReset: 'earliest',
-  isolation: 'read_committed',
   autoCommit: false,
   // A service leaves this out, and runs until it closes the consumer.
   until: 'end',
@@ -36,8 +34,6 @@ await using reader = client.consumer({
   groupId: 'printer',
   topics: ['paid-invoices'],
   value: string,
-  offsetReset: 'earliest',
-  isolation: 'read_committed',
 });
 const printed: unknown[] = [];
 for await (const { value } of reader) if (printed.push(value) === 3) break;

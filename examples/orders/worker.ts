@@ -30,7 +30,6 @@ const consumer = client.consumer({
   topics: ['orders'],
   key: string,
   value: json<Order>(),
-  offsetReset: 'earliest',
 });
 
 // Finishes and commits the current orders, and leaves the group, so that another worker continues at once.

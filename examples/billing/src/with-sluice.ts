@@ -6,7 +6,7 @@ export async function startService(settings: ClientOptions, ledger: Ledger): Pro
   const client = new Client(settings);
   const types = { key: string, value: json<Order>() };
   const producer = client.producer(types);
-  const reading = { ...types, topics: ['orders'], offsetReset: 'earliest', autoCommitIntervalMs: 100 } as const;
+  const reading = { ...types, topics: ['orders'], autoCommitIntervalMs: 100 } as const;
 
   const billing = client.consumer({ ...reading, groupId: 'billing' });
   const billed = billing.run(async ({ value: order }) => {
