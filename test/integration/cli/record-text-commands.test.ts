@@ -94,10 +94,10 @@ describe('produce', () => {
       assert.doesNotMatch((await sluice.run(['produce', 'pretty'], { input })).stderr, hint, input);
   });
 
-  it('warns about a format that --whole ignores', async () => {
+  it('rejects a format that --whole would ignore', async () => {
     const { code, stderr } = await sluice.run(['produce', 'whole', '-w', '-f', '%v{base64}'], { input: 'YQ==' });
-    assert.equal(code, 0, stderr);
-    assert.match(stderr, /--format.* are ignored/);
+    assert.notEqual(code, 0);
+    assert.match(stderr, /--format.* cannot be combined with --whole/);
   });
 
   it('decodes legacy encodings completely', async () => {
