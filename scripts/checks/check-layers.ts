@@ -90,8 +90,6 @@ const PRIVATE_MEMBER = /\._(?!zod$)[a-z]/;
 
 /** About nine tenths of the project, so that a missing `src` or `test` is noticed. */
 const MIN_FILES = 4000;
-/** The fixtures of released versions are frozen. */
-const RELEASED_FOLDER = /^test\/released\/[0-9a-f]{7,40}\//;
 
 /** Returns the violations in a file. */
 export function checkFile({ path, program, imports, placeOf }: SourceFile): string[] {
@@ -100,7 +98,6 @@ export function checkFile({ path, program, imports, placeOf }: SourceFile): stri
     if (fault !== undefined) violations.push(`${placeOf(node)}: ${fault}`);
   };
   for (const source of imports) report(source, importFault(path, source.value));
-  if (RELEASED_FOLDER.test(path)) return violations;
   const reportHostAccess = (node: ESTree.Span, name: string): void => {
     if (mustUseBase(path)) report(node, `${name} outside base and system`);
   };

@@ -4,11 +4,11 @@
  *
  * usage: node dist/test/released/capture-interface.js
  */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { Command } from 'commander';
-import * as main from 'sluice';
-import * as kafkajs from 'sluice/kafkajs';
+import { parseSync } from 'rolldown/utils';
+import { Client, startBroker } from 'sluice';
 import { JSON_OUTPUT } from '../../scripts/json-output.ts';
 import { brokerOptionNames } from '../../src/server/config/broker-options.ts';
 import { topicOptionNames } from '../../src/server/config/topic-options.ts';
@@ -33,6 +33,7 @@ export interface PublicInterface {
   readonly topicOptions: readonly string[];
   /** Versions by API. */
   readonly apis: Readonly<Record<string, readonly [number, number]>>;
+  /** The names of the values and types of each entry point. */
   readonly exports: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -54,9 +55,27 @@ function choicesOf(command: Command, path: string): PublicInterface['choices'] {
   return Object.assign(own, ...command.commands.map((each) => choicesOf(each, `${path} ${each.name()}`.trim())));
 }
 
+function exportsOf(file: string): string[] {
+  const { staticExports } = parseSync(file, readFileSync(file, 'utf8')).module;
+  return staticExports
+    .flatMap(({ entries }) => entries)
+    .flatMap(({ exportName, moduleRequest }) => {
+      if (exportName.kind === 'None') return exportsOf(join(dirname(file), moduleRequest!.value));
+      return exportName.name ?? 'default';
+    });
+}
+
+export function exportsOfPackage(root: string): PublicInterface['exports'] {
+  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const entries = Object.entries<Record<string, string>>(exports).flatMap(([path, { 'sluice-source': source }]) =>
+    source === undefined ? [] : [[`sluice${path.slice(1)}`, [...new Set(exportsOf(join(root, source)))].sort()]],
+  );
+  return Object.fromEntries(entries);
+}
+
 export async function describeInterface(): Promise<PublicInterface> {
-  await using broker = await main.startBroker();
-  await using client = new main.Client({ brokers: broker.bootstrapServers });
+  await using broker = await startBroker();
+  await using client = new Client({ brokers: broker.bootstrapServers });
   const [answer] = await client.admin().describeVersions();
   const ranges = [...answer!.versions.ranges];
   return {
@@ -66,7 +85,7 @@ export async function describeInterface(): Promise<PublicInterface> {
     brokerOptions: [...brokerOptionNames].sort(),
     topicOptions: [...topicOptionNames].sort(),
     apis: Object.fromEntries(ranges.map(([key, { from, to }]) => [key, [from, to]])),
-    exports: { sluice: Object.keys(main).sort(), 'sluice/kafkajs': Object.keys(kafkajs).sort() },
+    exports: exportsOfPackage(projectRoot),
   };
 }
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
-import { startBroker } from 'sluice';
+import { type TestContext, test } from 'node:test';
+import { Client, startBroker } from 'sluice';
 import { until } from '../../src/common/base/until.test-support.ts';
 import { findCoordinator } from '../../src/common/protocol/apis/find-coordinator.ts';
 import { shareGroupHeartbeat } from '../../src/common/protocol/apis/share-group-heartbeat.ts';
@@ -14,7 +14,7 @@ import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { restoreTree } from './file-tree.ts';
 
-test('the error names the command that enables share groups on a broker of 786f72c', async (context) => {
+function startOnReleasedData(context: TestContext) {
   const root = makeTemporaryDirectory('sluice-released');
   context.after(() => rmSync(root, { recursive: true, force: true }));
   restoreTree(join(projectRoot, 'test/released/786f72c/single-broker.json.gz'), root);
@@ -22,7 +22,25 @@ test('the error names the command that enables share groups on a broker of 786f7
     'log.dirs': `${join(root, 'first')},${join(root, 'second')}`,
     'share.coordinator.state.topic.num.partitions': 1,
   };
-  await using broker = await startBroker({ dataDir: join(root, 'first'), config });
+  return startBroker({ dataDir: join(root, 'first'), config });
+}
+
+test('a worker on the data of 786f72c names the command that enables queues, and then runs its jobs', async (context) => {
+  await using broker = await startOnReleasedData(context);
+  await using client = new Client({ brokers: broker.bootstrapServers });
+  const open = () => client.queue<string>('jobs', { partitions: 1 });
+  await open().add('waiting');
+  const done: string[] = [];
+  const work = (queue = open()) => queue.process(({ value }) => void (done.push(value) && queue.close()));
+  await assert.rejects(work(), /sluice cluster features --upgrade share\.version=2/);
+  const sluice = new SluiceCommand({ brokers: broker.bootstrapServers });
+  await sluice.output(['cluster', 'features', '--upgrade', 'share.version=2']);
+  await work();
+  assert.deepEqual(done, ['waiting']);
+});
+
+test('the error names the command that enables share groups on a broker of 786f72c', async (context) => {
+  await using broker = await startOnReleasedData(context);
   const connection = new TestConnection(broker.port);
   context.after(() => connection.close());
   const member = { groupId: 'workers', memberId: 'member', memberEpoch: 0, subscribedTopicNames: ['orders'] };
