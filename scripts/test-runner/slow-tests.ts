@@ -12,8 +12,8 @@ export const SLOW_SUITES: readonly SuiteName[] = ['console', 'compat', 'cluster'
 export const SHORT_FORMS: Readonly<Record<string, string>> = {
   SLUICE_SEED: '1',
   SLUICE_SEED_SHARE: '0.03',
-  // Draws three secured voters for cluster/real-clients. Adding a layout or a released version changes the draw.
-  SLUICE_LAYOUT_SEED: '437',
+  // Draws three secured, upgraded voters for cluster/real-clients. Adding a layout changes the draw.
+  SLUICE_LAYOUT_SEED: '33',
   SLUICE_CLUSTER_KILLS: '2',
   SLUICE_CLUSTER_MINUTES: '0.5',
   SLUICE_CLUSTER_ROUNDS: '1',

@@ -8,9 +8,6 @@ import { poll, until } from '../../src/common/base/until.test-support.ts';
 import type { BalancerReport } from '../../src/common/protocol/apis/sluice-query.ts';
 import { blocksOf, commandsOf } from '../harness/manual/blocks.ts';
 import { NodeProcesses } from '../harness/sluice/node-processes.ts';
-import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
-import { SluiceProcess } from '../harness/sluice/sluice-process.ts';
-import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const IDS = [1, 2, 3, 4];
 const PARTITIONS = 8;
@@ -144,37 +141,4 @@ it('four secured brokers balance their load and replace a killed broker, and cli
   await follow(2, turnOff!);
   await until(() => nodes.log(2).includes('Stopped running the balancer'));
   await clients.finish();
-});
-
-it("balancing is paused while an older broker reports no load, but a dead broker's replicas are still replaced", async (context) => {
-  const main = requireToolchain(context, await findReleasedSluice('78167f8'));
-  if (main === undefined) return;
-  const nodes = await NodeProcesses.create(context);
-  for (const id of IDS)
-    nodes.configureMember(id, [1], { 'sluice.http.listener': 'none', ...(id > 1 && { 'process.roles': 'broker' }) });
-  await nodes.start(1, 2, 3);
-  await using client = new Client({ brokers: nodes.address(1) });
-  const admin = client.admin();
-  await admin.alterConfigs([{ type: 'broker', name: '', set: { ...EAGER, 'sluice.balancer.broker.away.ms': '-1' } }]);
-  const released = new SluiceProcess(['--config', 'server.properties', '--json'], { main, cwd: nodes.path(4) });
-  context.after(() => released.end('SIGKILL'));
-  await released.ready;
-  await admin.alterConfigs([{ type: 'broker', name: '', set: { 'sluice.balancer.enable': 'true' } }]);
-  await admin.createTopic({
-    name: 'orders',
-    assignments: [
-      [4, 2, 3],
-      [4, 2, 3],
-    ],
-  });
-  await client.producer().send({ topic: 'orders', partition: 0, value: PADDING });
-  const output = await nodes.follow(1, 'sluice cluster balancer');
-  assert.match(output, /4 +unknown[\s\S]*Nothing to move.\nBalancing is on hold: broker 4 does not report its load/);
-
-  await nodes.kill(3);
-  await admin.alterConfigs([{ type: 'broker', name: '', set: { 'sluice.balancer.broker.away.ms': '0' } }]);
-  await until(async () => {
-    const [topic] = await admin.describeTopics(['orders']);
-    return topic!.partitions.every(({ replicas, inSync }) => replicas.join() === '4,2,1' && inSync.length === 3);
-  });
 });

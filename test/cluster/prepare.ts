@@ -3,13 +3,13 @@
  * missing. With CI=true, a missing program is an error. Run: node dist/test/cluster/prepare.js
  */
 import { layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
-import { releasedCommitOf } from '../harness/cluster/layouts.ts';
 import { migrationsUnderTest } from '../harness/cluster/migrations.ts';
 import { findAivenPlugIn } from '../harness/kafka/aiven-plug-in.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
 import { findZooKeeper } from '../harness/kafka/zookeeper.ts';
 import { findS3Program, S3_SERVERS } from '../harness/object-store/s3-server.ts';
 import { findReleasedSluice } from '../harness/sluice/released-sluice.ts';
+import { PREVIOUS_RELEASE } from '../harness/sluice/releases.ts';
 import { sandboxPrefix } from '../harness/system/sandbox.ts';
 import { APPLICATIONS } from './restarts/application.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS } from './workload/programs.ts';
@@ -24,10 +24,8 @@ async function main(): Promise<number> {
   report("Aiven's plug-in", (await findAivenPlugIn()).reason);
   for (const { release } of migrationsUnderTest())
     report(`Apache Kafka ${release}`, (await kafkaClassPath(release)).reason);
-  for (const origin of layoutsUnderTest({}).origin!) {
-    const commit = releasedCommitOf(origin);
-    if (commit !== undefined) report(`Sluice ${commit}`, (await findReleasedSluice(commit)).reason);
-  }
+  if (layoutsUnderTest({}).origin!.includes('previous-release'))
+    report(`Sluice ${PREVIOUS_RELEASE}`, (await findReleasedSluice(PREVIOUS_RELEASE)).reason);
   for (const name of WORKLOAD_CLIENTS)
     report(name, (await findWorkloadClient(name)).reason ?? (await findWorkloadClient(name, APPLICATIONS)).reason);
   for (const name of S3_SERVERS) report(name, (await findS3Program(name)).reason);

@@ -1,22 +1,10 @@
 /** The layouts on which the shop runs. The first value of each dimension is the default. */
 import assert from 'node:assert/strict';
 import { DIMENSIONS } from '../harness/cluster/layouts.ts';
+import { RELEASES } from '../harness/sluice/releases.ts';
 
 /** The oldest first. */
-export const VERSIONS = [
-  '786f72c',
-  '78167f8',
-  'a6113bd7',
-  '2df36557',
-  'b27b31ee',
-  'ec63572a',
-  'ef652a76',
-  '27687cb0',
-  'e35df83c8',
-  'b6e24e7b3',
-  '055e6e255',
-  'current',
-] as const;
+export const VERSIONS = [...RELEASES, 'current'] as const;
 export type Version = (typeof VERSIONS)[number];
 
 const VALUES = {

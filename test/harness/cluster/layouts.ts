@@ -26,18 +26,8 @@ export const DIMENSIONS = {
     'grown-highest',
     /** The voters have moved from the configuration to the metadata log (`kraft.version` 1). */
     'dynamic-voters',
-    /** Upgraded from a released commit. */
-    'release-786f72c',
-    'release-78167f8',
-    'release-a6113bd7',
-    'release-2df36557',
-    'release-b27b31ee',
-    'release-ec63572a',
-    'release-ef652a76',
-    'release-27687cb0',
-    'release-e35df83c8',
-    'release-b6e24e7b3',
-    'release-055e6e255',
+    /** Upgraded from the previous release, one node at a time. */
+    'previous-release',
     /** Migrated from Apache Kafka with static or dynamic voters, or at an older `metadata.version`. */
     'kafka-static',
     'kafka-dynamic',
@@ -79,17 +69,7 @@ const NODES_BY_ORIGIN: Readonly<Record<Layout['origin'], readonly Layout['nodes'
   'grown-lowest': GROWN,
   'grown-highest': GROWN,
   'dynamic-voters': ['combined', 'dedicated', 'all-cores'],
-  'release-786f72c': ['single', 'one-voter', 'zookeeper', 'migrating'],
-  'release-78167f8': DIMENSIONS.nodes,
-  'release-a6113bd7': DIMENSIONS.nodes,
-  'release-2df36557': DIMENSIONS.nodes,
-  'release-b27b31ee': DIMENSIONS.nodes,
-  'release-ec63572a': DIMENSIONS.nodes,
-  'release-ef652a76': DIMENSIONS.nodes,
-  'release-27687cb0': DIMENSIONS.nodes,
-  'release-e35df83c8': DIMENSIONS.nodes,
-  'release-b6e24e7b3': DIMENSIONS.nodes,
-  'release-055e6e255': DIMENSIONS.nodes,
+  'previous-release': DIMENSIONS.nodes,
   'kafka-static': ['combined', 'dedicated', 'all-cores'],
   'kafka-dynamic': ['combined', 'dedicated', 'all-cores'],
   'kafka-older': ['combined', 'dedicated', 'all-cores'],
@@ -98,19 +78,13 @@ const NODES_BY_ORIGIN: Readonly<Record<Layout['origin'], readonly Layout['nodes'
 const MAX_DRAWS = 20;
 
 /** Whether such a cluster can exist. */
-export function isPossible({ nodes, origin, directories, security }: Layout): boolean {
+export function isPossible({ nodes, origin, directories }: Layout): boolean {
   if (!NODES_BY_ORIGIN[origin].includes(nodes)) return false;
   if (nodes === 'zookeeper' && directories === 'separate-metadata') return false;
   // A cluster of Apache Kafka that the harness formats in this way does not start.
   if (origin === 'kafka-dynamic' && directories === 'separate-metadata') return false;
   // Several log directories need metadata.version 3.7-IV2.
-  if (origin === 'kafka-older' && directories === 'several') return false;
-  return origin !== 'release-786f72c' || security === 'open';
-}
-
-/** Returns undefined if the cluster was not upgraded from a release. */
-export function releasedCommitOf(origin: Layout['origin']): string | undefined {
-  return /^release-(.+)/.exec(origin)?.[1];
+  return origin !== 'kafka-older' || directories !== 'several';
 }
 
 export function possibleLayouts(choices: LayoutChoices = {}): Layout[] {

@@ -19,8 +19,6 @@ export interface Stage {
   readonly hasBootstrapServers: boolean;
   /** Options that the operator added after the cluster was created. */
   readonly addedSettings?: PropertyChanges;
-  /** Whether the nodes still run a past release, which rejects the schema registry options. */
-  readonly isReleased?: boolean;
 }
 
 type Plan = Stage & SystemOptions & { readonly zooKeeperConnect: string | undefined };
@@ -61,10 +59,8 @@ export function nodeProperties(environment: BrokerEnvironment, plan: Plan): Prop
     ...directoryProperties(environment, layout),
     'zookeeper.connect': plan.zooKeeperConnect,
     ...quorum,
-    // A dedicated controller of this release does not start with the default address.
-    'sluice.http.listener': layout.origin === 'release-78167f8' && !isBroker(layout, id) ? 'none' : undefined,
     ...plan.security?.nodeProperties(environment, listeners, { usesControllerListener }),
-    ...(plan.schemaRegistry === true && !plan.isReleased ? registryProperties(environment) : {}),
+    ...(plan.schemaRegistry === true ? registryProperties(environment) : {}),
     ...(plan.healthChecks === true ? { 'sluice.http.listener': `${host.address}:${HEALTH_PORT}` } : {}),
     ...plan.settings,
     ...plan.addedSettings,

@@ -1,5 +1,5 @@
 /**
- * Creates a cluster according to its layout's origin: from scratch, expanded from one node, upgraded from a release, or
+ * Creates a cluster according to its layout's origin: from scratch, expanded from one node, upgraded from the previous release, or
  * migrated from Apache Kafka. Records written in the first stage must still be present in the last.
  */
 import assert from 'node:assert/strict';
@@ -8,11 +8,11 @@ import { PartitionReader } from '../../../src/client/consumer/fetching/reader.ts
 import { Client } from '../../../src/index.ts';
 import { KAFKA_VERSION } from '../kafka/kafka-jars.ts';
 import { findReleasedSluice } from '../sluice/released-sluice.ts';
+import { PREVIOUS_RELEASE } from '../sluice/releases.ts';
 import type { Broker } from './broker.ts';
 import type { Cluster } from './cluster.ts';
 import { viewOf } from './cluster-view.ts';
 import { startKafkaSystem } from './kafka-system.ts';
-import { releasedCommitOf } from './layouts.ts';
 import { CONTROLLERS, firstNodeId } from './node-properties.ts';
 import type { SluiceSystem } from './sluice-system.ts';
 
@@ -25,9 +25,8 @@ const OLDER_METADATA_VERSION = '3.6';
 
 export async function createCluster(cluster: Cluster, system: SluiceSystem): Promise<void> {
   const { origin } = system.stage.layout;
-  const commit = releasedCommitOf(origin);
   if (origin.startsWith('grown-')) await grow(cluster, system);
-  else if (commit !== undefined) await upgrade(cluster, system, commit);
+  else if (origin === 'previous-release') await upgrade(cluster, system);
   else if (origin.startsWith('kafka-')) await takeOver(cluster, system);
   else {
     await cluster.startAll();
@@ -61,17 +60,12 @@ async function grow(cluster: Cluster, system: SluiceSystem): Promise<void> {
   });
 }
 
-async function upgrade(cluster: Cluster, system: SluiceSystem, commit: string): Promise<void> {
-  const { value: main, reason } = await findReleasedSluice(commit);
+async function upgrade(cluster: Cluster, system: SluiceSystem): Promise<void> {
+  const { value: main, reason } = await findReleasedSluice(PREVIOUS_RELEASE);
   if (main === undefined) throw new Error(reason);
-  const { stage } = system;
-  // Not every release can migrate from ZooKeeper.
-  const nodes = stage.layout.nodes === 'migrating' ? 'zookeeper' : stage.layout.nodes;
-  system.stage = { ...stage, isReleased: true, layout: { ...stage.layout, nodes } };
   for (const node of cluster.nodes) node.command = system.brokerCommand(node.environment, main);
   await cluster.startAll();
   await writeFirstRecords(cluster);
-  system.stage = stage;
   await restartOneByOne(cluster, system);
 }
 

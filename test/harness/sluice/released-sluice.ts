@@ -8,7 +8,7 @@ import { type Available, absent, buildOnce } from '../system/toolchain.ts';
 
 /** Returns the release's CLI entry point, or the reason why it is unavailable, such as a shallow clone. */
 export async function findReleasedSluice(commit: string): Promise<Available<string>> {
-  // Build inside the repository so that Node resolves its dependencies. `pino` is installed only for these releases.
+  // Build inside the repository so that Node resolves its dependencies.
   const directory = join(projectRoot, 'dist', `released-${commit}`);
   try {
     await buildOnce(directory, async (temporaryDirectory) => {

@@ -1,10 +1,12 @@
 /** `sluice cluster describe` shows which version each node runs. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { SLUICE_VERSION } from '../../../src/common/base/version.ts';
 import { NodeProcesses } from '../../harness/sluice/node-processes.ts';
 import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
+import { PREVIOUS_RELEASE } from '../../harness/sluice/releases.ts';
 import type { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { requireToolchain } from '../../harness/system/toolchain.ts';
 
@@ -23,17 +25,18 @@ function untilVersions(sluice: SluiceCommand, expected: readonly (string | null)
 }
 
 test('shows brokers and dedicated controllers during an upgrade, and no version for a node that hangs', async (context) => {
-  const main = requireToolchain(context, await findReleasedSluice('b27b31ee'));
+  const main = requireToolchain(context, await findReleasedSluice(PREVIOUS_RELEASE));
   if (main === undefined) return;
+  const previous = execFileSync(process.execPath, [main, '--version'], { encoding: 'utf8' }).trim();
   const nodes = await NodeProcesses.create(context);
   const voters = [1, 2, 3];
   for (const id of voters) nodes.configureMember(id, voters, { 'process.roles': 'controller' });
   for (const id of [4, 5]) nodes.configureMember(id, voters, { 'process.roles': 'broker' });
   await Promise.all([nodes.launch(1, [], main), nodes.launch(4, [], main), nodes.start(2, 3, 5)]);
   const sluice = nodes.command(4);
-  await untilVersions(sluice, ['0.1.0', SLUICE_VERSION, SLUICE_VERSION, '0.1.0', SLUICE_VERSION]);
+  await untilVersions(sluice, [previous, SLUICE_VERSION, SLUICE_VERSION, previous, SLUICE_VERSION]);
   nodes.signal(3, 'SIGSTOP');
-  await untilVersions(sluice, ['0.1.0', SLUICE_VERSION, null, '0.1.0', SLUICE_VERSION]);
+  await untilVersions(sluice, [previous, SLUICE_VERSION, null, previous, SLUICE_VERSION]);
 });
 
 test('cluster describe shows the version of a single dedicated controller', async (context) => {

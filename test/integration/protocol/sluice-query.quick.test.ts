@@ -1,4 +1,4 @@
-/** Sluice's own request: who sees it, which rights it needs, and clusters with brokers of the release before it. */
+/** Sluice's own request: who sees it, which permissions it needs, and what it returns. */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { it } from 'node:test';
@@ -9,13 +9,9 @@ import { silentLogger } from '../../../src/common/base/logging/logger.ts';
 import { ZERO_UUID } from '../../../src/common/base/uuid.ts';
 import { connect } from '../../../src/common/network/channel.ts';
 import { apiVersions } from '../../../src/common/protocol/apis/api-versions.ts';
-import { describeLogDirs } from '../../../src/common/protocol/apis/describe-log-dirs.ts';
 import { getTelemetrySubscriptions } from '../../../src/common/protocol/apis/get-telemetry-subscriptions.ts';
-import { listConfigResources } from '../../../src/common/protocol/apis/list-config-resources.ts';
 import { sluiceQuery } from '../../../src/common/protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
-import { api, bool, message } from '../../../src/common/protocol/schema.ts';
-import { SLUICE_TAG } from '../../../src/common/protocol/sluice-tag.ts';
 import { loadBrokerConfig } from '../../../src/server/config/load-broker-config.ts';
 import { NodeHttp } from '../../../src/server/node/http/node-http.ts';
 import { startNode } from '../../../src/server/node/node.ts';
@@ -113,26 +109,12 @@ it("SluiceQuery returns the console's latest metrics sample", async () => {
   }
 });
 
-it('older consoles (78167f8) can still query through tagged fields instead of SluiceQuery', async (context) => {
+it('SluiceQuery lists the clients that push metrics, and limits the number of metric names', async (context) => {
   await using broker = await startBroker();
   const channel = await open(broker);
   context.after(() => channel.close());
   await channel.request(getTelemetrySubscriptions, 0, { clientInstanceId: ZERO_UUID });
-  const { clients } = await channel.request(listConfigResources, 1, { resourceTypes: [], clientMetrics: ['m'] });
-  assert.equal(clients?.length, 1);
-  assert.deepEqual(clients, (await channel.request(sluiceQuery, 0, { clientMetrics: ['m'] })).clients);
-
-  const tooMany = { resourceTypes: [], clientMetrics: Array.from({ length: 101 }, String) };
-  assert.equal((await channel.request(listConfigResources, 1, tooMany)).errorCode, ErrorCode.INVALID_REQUEST);
+  assert.equal((await channel.request(sluiceQuery, 0, { clientMetrics: ['m'] })).clients?.length, 1);
+  const tooMany = { clientMetrics: Array.from({ length: 101 }, String) };
   assert.equal((await channel.request(sluiceQuery, 0, tooMany)).errorCode, ErrorCode.INVALID_REQUEST);
-
-  // After an ordinary response, such a console measures the cluster itself.
-  const fields = { ...describeLogDirs.request.fields, wantsConsoleSample: bool('2+', { tag: SLUICE_TAG }) };
-  const older = api({
-    key: 35,
-    name: 'DescribeLogDirs',
-    request: message('DescribeLogDirsRequest', '1-5', '2+', fields),
-    response: describeLogDirs.response,
-  });
-  assert.equal((await channel.request(older, 5, { topics: [], wantsConsoleSample: true })).errorCode, ErrorCode.NONE);
 });

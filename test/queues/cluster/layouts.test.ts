@@ -10,8 +10,8 @@ import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 const TIMEOUT_MS = 40_000;
 const REJECTED = -1;
 const LAYOUTS: readonly Layout[] = [
-  { ...PLAIN_LAYOUT, nodes: 'zookeeper', origin: 'release-78167f8' },
-  { ...PLAIN_LAYOUT, nodes: 'single', origin: 'release-78167f8' },
+  { ...PLAIN_LAYOUT, nodes: 'zookeeper', origin: 'previous-release' },
+  { ...PLAIN_LAYOUT, nodes: 'single', origin: 'previous-release' },
   { ...PLAIN_LAYOUT, nodes: 'dedicated' },
 ];
 
@@ -40,10 +40,6 @@ for (const layout of LAYOUTS) {
     };
 
     await open().addAll([REJECTED, ...numbers(10)].map((value) => ({ value })));
-    if (layout.origin !== 'founded') {
-      await assert.rejects(work(1), /sluice cluster features --upgrade share\.version=2/);
-      await run('cluster features --upgrade share.version=2');
-    }
     assert.deepEqual(await work(10), numbers(10));
     assert.deepEqual([...(await deadLetters(client, 'dlq.jobs', 1)).values()], ['poison']);
 

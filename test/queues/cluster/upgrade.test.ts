@@ -1,4 +1,4 @@
-/** A queue and a worker of a6113bd7 continue through a rolling upgrade, and through the adoption of their topic. */
+/** Queues and workers continue through a rolling upgrade, and queues that a6113bd7 stored as plain topics keep their progress. */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import * as current from '../../../src/index.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { numbers, QUEUE_BROKER_SETTINGS, sorted, until } from '../../harness/clients/queue-scenarios.ts';
 import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
+import { PREVIOUS_RELEASE } from '../../harness/sluice/releases.ts';
 import { requireToolchain } from '../../harness/system/toolchain.ts';
 
 const HOUR_MS = 3_600_000;
@@ -18,8 +19,8 @@ for (const order of [
   [1, 2],
   [2, 1],
 ]) {
-  test(`a queue created by a6113bd7 keeps working if the controller is upgraded ${order[0] === 1 ? 'first' : 'last'}`, async (context) => {
-    const main = requireToolchain(context, await findReleasedSluice('a6113bd7'));
+  test(`a queue and a worker of the previous release keep working if the controller is upgraded ${order[0] === 1 ? 'first' : 'last'}`, async (context) => {
+    const main = requireToolchain(context, await findReleasedSluice(PREVIOUS_RELEASE));
     if (main === undefined) return;
     const released: typeof current = await import(pathToFileURL(join(main, '..', '..', '..', 'src', 'index.js')).href);
     const root = makeTemporaryDirectory('sluice-queue-upgrade');
@@ -71,7 +72,6 @@ for (const order of [
     const oldWorker = oldQueue.process(handler);
     for (const id of order) {
       await trade();
-      await assert.rejects(queue.add(0, { id: 'early' }), { code: 'NOT_A_QUEUE', message: /older Sluice/ });
       await start(current, id);
     }
     await trade();

@@ -1,4 +1,4 @@
-/** The schema registry with ZooKeeper, and in a cluster that was upgraded from a release without one. */
+/** The schema registry with ZooKeeper, and in a cluster that was upgraded from the previous release. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
@@ -11,7 +11,7 @@ const TIMEOUT_MS = 60_000;
 const topic = 'orders';
 const LAYOUTS: readonly Layout[] = [
   { ...PLAIN_LAYOUT, nodes: 'zookeeper' },
-  { ...PLAIN_LAYOUT, origin: 'release-78167f8' },
+  { ...PLAIN_LAYOUT, origin: 'previous-release' },
 ];
 
 for (const layout of LAYOUTS) {

@@ -10,9 +10,10 @@ import { aivenSettings, findAivenPlugIn } from '../../harness/kafka/aiven-plug-i
 import { archiveFlags } from '../../harness/kafka/class-archives.ts';
 import { kafkaClassPath } from '../../harness/kafka/kafka-jars.ts';
 import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
+import { PREVIOUS_RELEASE, RELEASES } from '../../harness/sluice/releases.ts';
 import { projectRoot } from '../../harness/system/paths.ts';
 import { endChild, endWithThisProcess } from '../../harness/system/program.ts';
-import { SINGLE, VERSIONS } from '../layout.ts';
+import { SINGLE } from '../layout.ts';
 import { type Shop, statesOf } from '../shop.ts';
 import type { Site } from '../site.ts';
 import type { Action } from './action.ts';
@@ -22,14 +23,15 @@ const FILES_OPEN_MS = 1500;
 const KAFKA_STOP_MS = 30_000;
 
 export const VERSION_ACTIONS: readonly Action[] = [
-  ...VERSIONS.slice(0, -1).map(
+  ...RELEASES.map(
     (version): Action => ({
-      name: `the shop is upgraded from ${version}, and then its features`,
+      name: `the shop is upgraded from ${version} ${version === PREVIOUS_RELEASE ? 'node by node' : 'with all nodes stopped'}, and then its features`,
       version,
       needs: version === '786f72c' ? { ...SINGLE, security: ['open'], directories: ['one', 'several'] } : {},
       async run(site, shop) {
         await shop.install('current');
-        await site.roll();
+        await (version === PREVIOUS_RELEASE ? site.roll() : site.restart());
+        await site.settle();
         const features = (await site.admin.describeFeatures()).filter(({ level, supported }) => level < supported.to);
         // The other features depend on this one.
         features.sort((a, b) => Number(b.name === 'metadata.version') - Number(a.name === 'metadata.version'));
@@ -51,7 +53,7 @@ export const VERSION_ACTIONS: readonly Action[] = [
           cpSync(join(from, name), join(installed, name), { recursive: true });
         symlinkSync(join(projectRoot, 'node_modules'), join(installed, 'node_modules'));
       };
-      const { value: other, reason } = await findReleasedSluice(VERSIONS.at(-2)!);
+      const { value: other, reason } = await findReleasedSluice(PREVIOUS_RELEASE);
       install(projectRoot);
       site.process = {
         main: join(installed, 'dist/bundle/cli/main.js'),

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
+import { ScriptedBroker } from '../../../src/client/cluster/scripted-broker.test-support.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
+import { describeConfigs } from '../../../src/common/protocol/apis/describe-configs.ts';
 import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
 import * as batch from '../../../src/common/records/batch.ts';
 import { Client, string } from '../../../src/index.ts';
@@ -19,9 +21,7 @@ import { kafkaClassPath } from '../../harness/kafka/kafka-jars.ts';
 import { findZooKeeper, startEnsemble } from '../../harness/kafka/zookeeper.ts';
 import { findS3Program, startS3Server } from '../../harness/object-store/s3-server.ts';
 import { fetchFrom } from '../../harness/protocol/partition-io.ts';
-import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
-import { startBrokerProcess } from '../../harness/sluice/sluice-process.ts';
 import { startTestBroker } from '../../harness/sluice/test-broker.ts';
 import { type Invocation, requireToolchain } from '../../harness/system/toolchain.ts';
 
@@ -298,11 +298,12 @@ test('attach reports common user errors', async (context) => {
   );
 });
 
-test('attach rejects a cluster with a broker from an earlier release', async (context) => {
-  const main = requireToolchain(context, await findReleasedSluice('78167f8'));
-  if (main === undefined) return;
-  const broker = await startBrokerProcess(join(home, 'released'), { main });
+test('attach rejects a cluster with a broker that does not know attached topics, such as Apache Kafka', async (context) => {
+  const broker = await ScriptedBroker.start();
   context.after(() => broker.stop());
+  broker.serve(describeConfigs, ({ resources }) => ({
+    results: resources.map((resource) => ({ ...resource, errorCode: ErrorCode.NONE, errorMessage: null, configs: [] })),
+  }));
   const { stderr } = await new SluiceCommand({ brokers: `127.0.0.1:${broker.port}` }).run([
     'tier',
     'attach',
