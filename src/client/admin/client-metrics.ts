@@ -1,6 +1,5 @@
 /** Reads the metrics that clients have pushed to the brokers (KIP-714). Only Sluice brokers expose them. */
 
-import { listConfigResources } from '../../common/protocol/apis/list-config-resources.ts';
 import { sluiceQuery } from '../../common/protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { brokerError } from '../base/errors.ts';
@@ -48,11 +47,8 @@ async function askBroker(
   names: readonly string[],
 ): Promise<ClientMetrics[] | undefined> {
   const connection = await cluster.connection(broker);
-  const hasSluiceApi = connection.versions.serves(sluiceQuery);
-  if (!hasSluiceApi && !connection.versions.serves(listConfigResources)) return undefined;
-  const response = hasSluiceApi
-    ? await connection.request(sluiceQuery, { clientMetrics: names })
-    : await connection.request(listConfigResources, { resourceTypes: [], clientMetrics: names });
+  if (!connection.versions.serves(sluiceQuery)) return undefined;
+  const response = await connection.request(sluiceQuery, { clientMetrics: names });
   if (response.errorCode !== ErrorCode.NONE) throw brokerError(response.errorCode, `broker ${broker}`);
   return response.clients?.map(({ values, measuredAt, ...client }) => ({
     ...client,

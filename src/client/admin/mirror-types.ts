@@ -99,7 +99,7 @@ export interface MirrorProblem {
   readonly remedy: string | null;
 }
 
-/** Source resources that the mirror does not copy. Not reported by older brokers. */
+/** Source resources that the mirror does not copy. */
 export interface MirrorLeftover extends MirrorProblem {
   /** Up to 5,000 topic, group or config names. The message lists only the first few. */
   readonly names: readonly string[];
@@ -170,7 +170,7 @@ export interface MirrorSummary extends MirrorProgress {
 export interface MirrorDescription extends MirrorSummary {
   readonly topics: readonly string[];
   readonly exclude: readonly string[];
-  /** The explicitly configured groups. Older brokers omit this field and `configs`. */
+  /** The explicitly configured groups. */
   readonly groups?: readonly string[];
   readonly configs?: Readonly<Record<string, string>>;
   readonly acls: boolean;
@@ -287,11 +287,8 @@ export interface MirrorCalls {
   create: [NewMirror & WithId, MirrorPlan];
   list: [null, MirrorSummary[]];
   describe: [Named, MirrorDescription];
-  /** The notes flag names that may be typos. Older brokers respond with null. */
-  alter: [
-    Named & MirrorChange & { readonly forgetsEmptyGroups?: boolean },
-    { readonly notes: readonly string[] } | null,
-  ];
+  /** The notes flag names that may be typos. */
+  alter: [Named & MirrorChange & { readonly forgetsEmptyGroups?: boolean }, { readonly notes: readonly string[] }];
   pause: [Named, null];
   resume: [Named, null];
   /** Paginated: the client resends the request until the cursor is null, and sums the results. */

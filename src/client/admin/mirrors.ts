@@ -64,14 +64,11 @@ export function listAnyMirrors(cluster: Cluster, settings: CallSettings = {}): P
   });
 }
 
-export async function planMirror(cluster: Cluster, mirror: NewMirror, settings: CallSettings): Promise<MirrorPlan> {
-  const plan = await callMirrors(cluster, 'plan', mirror, settings);
-  if (mirror.groups?.length && plan.leftBehind === undefined) throw tooOld('accept a list of groups for a mirror');
-  return plan;
+export function planMirror(cluster: Cluster, mirror: NewMirror, settings: CallSettings): Promise<MirrorPlan> {
+  return callMirrors(cluster, 'plan', mirror, settings);
 }
 
 export async function createMirror(cluster: Cluster, mirror: NewMirror, settings: CallSettings): Promise<MirrorPlan> {
-  if (mirror.groups?.length) await planMirror(cluster, mirror, settings);
   return callMirrors(cluster, 'create', { ...mirror, id: newUuid(cluster.dependencies.random) }, settings);
 }
 
@@ -82,20 +79,11 @@ export async function alterMirror(
   change: Omit<MirrorCalls['alter'][0], 'name'>,
   settings: CallSettings,
 ): Promise<readonly string[]> {
-  if (addsToMirror(change) && (await callMirrors(cluster, 'describe', { name }, settings)).groups === undefined)
-    throw tooOld('add topics, groups or configs to a mirror');
-  return (await callMirrors(cluster, 'alter', { ...change, name }, settings))?.notes ?? [];
+  return (await callMirrors(cluster, 'alter', { ...change, name }, settings)).notes;
 }
 
 export function addsToMirror({ addTopics, addGroups, setConfigs, resetConfigs }: MirrorChange): boolean {
   return [addTopics, addGroups, Object.keys(setConfigs ?? {}), resetConfigs].some((each) => each?.length);
-}
-
-/** An older coordinator would ignore the unknown fields and report success. */
-function tooOld(action: string): SluiceError {
-  return new SluiceError('UNSUPPORTED_VERSION', `the mirror coordinator is too old to ${action}`, {
-    remedy: 'Upgrade all brokers first.',
-  });
 }
 
 export async function verifyMirror(

@@ -1,7 +1,7 @@
 /** The version of Sluice that each node runs. */
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import type { BrokerId } from '../../common/base/units.ts';
-import { sluiceQuery, UNREPORTED_VERSION } from '../../common/protocol/apis/sluice-query.ts';
+import { sluiceQuery } from '../../common/protocol/apis/sluice-query.ts';
 import { isSluice } from '../cluster/broker-connection.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 
@@ -9,8 +9,8 @@ import type { Cluster } from '../cluster/cluster.ts';
 const TIMEOUT_MS = 4000;
 
 /**
- * Queries these brokers, and asks one of them about the dedicated controllers. Omits unresponsive nodes, Kafka nodes
- * and Sluice nodes that predate SluiceQuery. Never rejects.
+ * Queries these brokers, and asks one of them about the dedicated controllers. Omits unresponsive nodes and Kafka
+ * nodes. Never rejects.
  */
 export async function readNodeVersions(
   cluster: Cluster,
@@ -22,10 +22,6 @@ export async function readNodeVersions(
   const ask = async (broker: BrokerId): Promise<void> => {
     const connection = await cluster.connection(broker);
     if (!isSluice(connection)) return;
-    if (connection.versions.choose(sluiceQuery) < sluiceQuery.since.nodeVersions) {
-      versions.set(broker, UNREPORTED_VERSION);
-      return;
-    }
     if (withControllers) controllersFrom ??= broker;
     const question = { wantsVersion: true, wantsControllerVersions: broker === controllersFrom };
     const { nodeVersions } = await connection.request(sluiceQuery, question);

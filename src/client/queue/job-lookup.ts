@@ -1,6 +1,5 @@
 /** Finds, lists, counts, cancels and retries the jobs of a queue. */
 
-import { SluiceError } from '../../common/base/errors.ts';
 import { sleep } from '../../common/base/scheduling/waiting.ts';
 import { MAX_JOBS_PER_REQUEST, START_WINDOW_MS } from '../../common/protocol/apis/job-limits.ts';
 import {
@@ -89,7 +88,7 @@ export async function retryJob(
   const job = await findJob(leaders, id, JobAction.wait);
   if (job === undefined || !RETRIED_STATES.includes(stateOf(job))) return false;
   const request = { action: JobAction.retry, ids: [id], offset: job.offset };
-  const { count, isRepeated } = await change(leaders, job.partition, request).catch(needsUpgrade('retry'));
+  const { count, isRepeated } = await change(leaders, job.partition, request);
   if (count === 0 && !isRepeated) return false;
   const { cluster, topic, groupId: group } = leaders;
   const { partition, offset, timeMs: diedMs } = job;
@@ -100,7 +99,7 @@ export async function retryJob(
 
 export async function countJobs(leaders: QueueLeaders): Promise<Record<JobStateName, number>> {
   const asked = (await leaders.partitions(true)).map((each) => leaders.ask(each, { action: JobAction.counts }));
-  const responses = await Promise.all(asked).catch(needsUpgrade('counts'));
+  const responses = await Promise.all(asked);
   const total = (state: JobStateName) => responses.reduce((sum, { counts }) => sum + (counts[JobState[state]] ?? 0), 0);
   return Object.fromEntries(STATES.map((state) => [state, total(state)])) as Record<JobStateName, number>;
 }
@@ -119,23 +118,6 @@ async function change(leaders: QueueLeaders, partition: number, request: JobsReq
 async function stateIn(leaders: QueueLeaders, partition: number, id: string): Promise<JobStateName | undefined> {
   const [job] = (await leaders.ask(partition, { action: JobAction.wait, ids: [id] })).jobs;
   return job && stateOf(job);
-}
-
-/** An earlier release treats an unknown action as an inter-broker action, and fails with an authorization error. */
-function needsUpgrade(call: string): (error: unknown) => never {
-  return (error) => {
-    const isUnknown =
-      error instanceof SluiceError &&
-      (error.code === 'CLUSTER_AUTHORIZATION_FAILED' || /the action \d+ is unknown/.test(error.message));
-    if (!isUnknown) throw error;
-    throw new SluiceError(
-      'UNSUPPORTED_VERSION',
-      `${call} is not supported because a leader of the queue runs an older Sluice release`,
-      {
-        remedy: 'Finish upgrading the brokers.',
-      },
-    );
-  };
 }
 
 /**

@@ -56,12 +56,7 @@ export async function putSchedule<V>(
   // Use timestamp 0, so that every worker declares identical bytes.
   const record = buildBatch({ records: [toNewRecord(serializedJob, 0)] });
   const schedule = { ...when, name, record, skipIfUnfinished };
-  const { count } = await leaders.ask(PARTITION, { action: JobAction.schedule, schedule });
-  if (skipIfUnfinished && count === 0) {
-    leaders.cluster.log.warn(
-      `schedule ${name} ignores skipIfUnfinished because its broker runs an older Sluice release. Declare it again after the upgrade.`,
-    );
-  }
+  await leaders.ask(PARTITION, { action: JobAction.schedule, schedule });
 }
 
 export async function removeSchedule(leaders: QueueLeaders, name: string): Promise<boolean> {

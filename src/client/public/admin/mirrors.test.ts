@@ -46,12 +46,3 @@ test('a verification follows the cursor and sums the partial results', async (co
     [null, 'next'],
   );
 });
-
-test('adding topics or groups to a mirror fails with UNSUPPORTED_VERSION if an older coordinator would ignore them', async (context) => {
-  const { admin, requests } = await start(context, { name: 'old' }, { notes: [] }, null);
-  await assert.rejects(admin.alterMirror('old', { addTopics: ['orders'] }), { code: 'UNSUPPORTED_VERSION' });
-  const mirror = { name: 'new', from: 'kafka:9092', groups: ['nightly'] };
-  await assert.rejects(admin.createMirror(mirror), { code: 'UNSUPPORTED_VERSION' });
-  await admin.alterMirror('old', { addTopics: [], exclude: ['drafts'] });
-  assert.deepEqual(requests, [{ name: 'old' }, mirror, { name: 'old', addTopics: [], exclude: ['drafts'] }]);
-});

@@ -130,30 +130,20 @@ test('non-Sluice brokers do not return client metrics', () =>
   withBroker(async (broker) => {
     await using cluster = new Cluster({ bootstrapServers: broker.address });
     assert.equal(await clientMetrics(cluster, ['m']), undefined);
-    assert.equal(broker.count(listConfigResources.name), 0);
-    broker.serve(listConfigResources, () => ({ errorCode: 0, configResources: [{ resourceName: 'all' }] }));
-    broker.disconnect();
-    assert.equal(await clientMetrics(cluster, ['m']), undefined);
-    assert.equal(broker.count(listConfigResources.name), 1);
-    broker.serve(listConfigResources, () => ({
-      errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
-      configResources: [],
-    }));
-    await assert.rejects(clientMetrics(cluster, ['m']), { code: 'CLUSTER_AUTHORIZATION_FAILED' });
   }));
 
-test('reads client metrics with SluiceQuery if it is advertised, and otherwise falls back to ListConfigResources', () =>
+test('reads client metrics with SluiceQuery, and rejects if the permission is missing', () =>
   withBroker(async (broker) => {
     await using cluster = new Cluster({ bootstrapServers: broker.address });
     const client = { instanceId: 'i', address: 'a', software: null, version: null, measuredAt: -1, values: [7] };
-    const read = async () =>
-      (await clientMetrics(cluster, ['m']))?.map((each) => [each.clientId, each.metrics.get('m')]);
-    broker.serve(listConfigResources, () => ({ configResources: [], clients: [{ ...client, clientId: 'old' }] }));
-    assert.deepEqual(await read(), [['old', 7]]);
-    broker.serve(sluiceQuery, () => ({ clients: [{ ...client, clientId: 'new' }] }));
-    broker.disconnect();
-    assert.deepEqual(await read(), [['new', 7]]);
-    assert.equal(broker.count(listConfigResources.name), 1);
+    broker.serve(sluiceQuery, () => ({ clients: [{ ...client, clientId: 'shop' }] }));
+    const clients = await clientMetrics(cluster, ['m']);
+    assert.deepEqual(
+      clients?.map((each) => [each.clientId, each.metrics.get('m')]),
+      [['shop', 7]],
+    );
+    broker.serve(sluiceQuery, () => ({ errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED }));
+    await assert.rejects(clientMetrics(cluster, ['m']), { code: 'CLUSTER_AUTHORIZATION_FAILED' });
   }));
 
 function shareMember(memberId: string) {

@@ -44,7 +44,7 @@ export const JobAction = {
   schedules: 3,
   /** `count` is the number of `ids` that were cancelled. For `waitMs`, a worker may still start one of them. */
   cancel: 4,
-  /** `count` is 1 if the schedule has `skipIfUnfinished`, which an earlier release ignores. */
+  /** `count` is 1 if the schedule has `skipIfUnfinished`. */
   schedule: 5,
   /** `ids` are names of schedules, and `count` is the number that were removed. */
   unschedule: 6,

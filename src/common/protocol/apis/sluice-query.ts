@@ -238,16 +238,11 @@ const response = message('SluiceQueryResponse', '0-9', '0+', {
   bytesRead: array('9+', { topic: string('9+'), bytes: float64('9+') }, { nullable: '9+', default: null }),
 });
 
-const since = { nodeVersions: 6, linkProbe: 7, problemsOf: 8, bytesRead: 9 };
-
 /** A probe and its echo each fill a jumbo frame, so that they reveal an MTU mismatch. */
 export const LINK_PROBE_BYTES = 9000;
 
-/** The only Sluice release whose nodes cannot report their version. */
-export const UNREPORTED_VERSION = '0.1.0';
-
 /** The key is "SL" in ASCII, well clear of the keys used by Kafka and other brokers. */
-export const sluiceQuery = api({ key: 0x534c, name: 'SluiceQuery', request, response, since });
+export const sluiceQuery = api({ key: 0x534c, name: 'SluiceQuery', request, response });
 
 export type DiskLoad = DecodedFields<typeof DISK>;
 export type BalancerReport = DecodedFields<typeof BALANCER>;

@@ -75,7 +75,7 @@ function monitorBrokers(count: number) {
   let probes: { id: number; isPadded: boolean; hasReceivedEcho: boolean }[] = [];
   const connect = async ({ port: id }) => ({
     open: true,
-    versions: () => ({ to: sluiceQuery.since.linkProbe }),
+    versions: () => sluiceQuery.request.versions,
     close: async () => undefined,
     request: async (_api, { linkProbe }) => {
       probes.push({ id, isPadded: linkProbe !== undefined, hasReceivedEcho: linkProbe?.hasReceivedEcho === true });

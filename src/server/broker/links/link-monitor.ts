@@ -190,7 +190,7 @@ class Link {
     const connection = existing ?? (await client.connect(address));
     this.#connection = connection;
     const startMs = clock.monotonicMs();
-    if (isPadded && role === 'broker' && (connection.versions(sluiceQuery)?.to ?? 0) >= sluiceQuery.since.linkProbe) {
+    if (isPadded && role === 'broker' && connection.versions(sluiceQuery) !== undefined) {
       const hasReceivedEcho = this.#hasEcho && existing !== undefined;
       const linkProbe = { brokerId: this.#brokerId, hasReceivedEcho, padding: PADDING };
       await connection.request(sluiceQuery, { linkProbe }, PROBE_OPTIONS);

@@ -1,10 +1,8 @@
 /** The version of this node, and those of dedicated controllers, which clients cannot ask themselves. */
 import { SluiceError } from '../../../common/base/errors.ts';
-import type { BrokerId } from '../../../common/base/units.ts';
 import { SLUICE_VERSION } from '../../../common/base/version.ts';
-import { type NodeVersion, sluiceQuery, UNREPORTED_VERSION } from '../../../common/protocol/apis/sluice-query.ts';
+import { type NodeVersion, sluiceQuery } from '../../../common/protocol/apis/sluice-query.ts';
 import type { Address } from '../../connections/nodes/node-connector.ts';
-import { isKafkaController } from '../../metadata/image-builder.ts';
 import { latestVoters } from '../../metadata/quorums/raft/quorum-history.ts';
 import type { BrokerServices } from '../services.ts';
 
@@ -18,25 +16,19 @@ export async function nodeVersions(services: BrokerServices, withControllers: bo
   const [listener] = services.config().get('controller.listener.names');
   const ofControllers = voters
     .filter(({ id }) => id !== brokerId && !quorum.image().brokers.has(id))
-    .map(({ id, endpoints }) => {
+    .map(({ endpoints }) => {
       const address = endpoints.find(({ name }) => name === listener) ?? endpoints[0];
-      return address === undefined ? [] : askController(services, id, address);
+      return address === undefined ? [] : askController(services, address);
     });
   return [{ nodeId: brokerId, version: SLUICE_VERSION }, ...(await Promise.all(ofControllers)).flat()];
 }
 
-async function askController(
-  { nodes, quorum }: BrokerServices,
-  nodeId: BrokerId,
-  address: Address,
-): Promise<readonly NodeVersion[]> {
+async function askController({ nodes }: BrokerServices, address: Address): Promise<readonly NodeVersion[]> {
   try {
     const response = await nodes.controllers.request(address, sluiceQuery, { wantsVersion: true }, CONTROLLER_REQUEST);
     return response.nodeVersions ?? [];
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
-    const registration = quorum.image().controllers.get(nodeId);
-    const isSluice = registration !== undefined && !isKafkaController(registration);
-    return isSluice && error.code === 'UNSUPPORTED_VERSION' ? [{ nodeId, version: UNREPORTED_VERSION }] : [];
+    return [];
   }
 }

@@ -75,14 +75,6 @@ describe('inter-node API versions', () => {
     assert.deepEqual(outcomes.map(codeOf), ['UNSUPPORTED_VERSION', 'UNSUPPORTED_VERSION']);
     assert.deepEqual(node.requests, []);
   });
-
-  it('are known for APIs that older Sluice brokers serve without advertising them', async () => {
-    const { node, heartbeat } = setUp();
-    node.listed.delete(brokerHeartbeat);
-    heartbeat();
-    await node.run();
-    assert.equal(node.requests[0]?.version, 2);
-  });
 });
 
 describe('connection classes', () => {

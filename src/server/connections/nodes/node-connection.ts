@@ -38,21 +38,6 @@ const HANDSHAKE_VERSION = 3;
 const CONTROLLER_ENDPOINTS = 2;
 
 /**
- * Older versions of Sluice serve these APIs on broker listeners without listing them. The ranges describe those versions,
- * so they never change.
- */
-const UNLISTED_APIS: ReadonlyMap<string, VersionRange> = new Map([
-  ['AllocateProducerIds', { from: 0, to: 0 }],
-  ['AlterPartition', { from: 2, to: 3 }],
-  ['AssignReplicasToDirs', { from: 0, to: 0 }],
-  ['BrokerHeartbeat', { from: 0, to: 2 }],
-  ['BrokerRegistration', { from: 0, to: 4 }],
-  ['ControllerRegistration', { from: 0, to: 0 }],
-  ['Envelope', { from: 0, to: 0 }],
-  ['FetchSnapshot', { from: 0, to: 1 }],
-]);
-
-/**
  * Asks the peer for its versions. Rejects like `Channel.request`, and with BROKER_UNREACHABLE if a cached address leads to
  * another cluster. `ownClusterId` is empty while this node does not belong to a cluster.
  */
@@ -63,7 +48,7 @@ export async function agreeOnVersions(channel: Channel, ownClusterId = ''): Prom
     throw new SluiceError(name, `it rejected ApiVersions: ${name}`);
   }
   const ranges = new Map(apiKeys.map((each) => [each.apiKey, { from: each.minVersion, to: each.maxVersion }]));
-  const connection = withVersions(channel, (api) => ranges.get(api.key) ?? UNLISTED_APIS.get(api.name));
+  const connection = withVersions(channel, (api) => ranges.get(api.key));
   if (channel.usesCachedAddress !== true || ownClusterId === '') return connection;
   // Forwarded requests, heartbeats and transaction markers carry no cluster ID, so another cluster would execute them.
   const peerClusterId = clusterId ?? (await describeClusterId(connection));
@@ -73,8 +58,8 @@ export async function agreeOnVersions(channel: Channel, ownClusterId = ''): Prom
 }
 
 /**
- * For Kafka and earlier releases of Sluice. KIP-1242 is no substitute, because Kafka's controllers ignore it. Undefined if the
- * peer does not name its cluster.
+ * For Kafka nodes. KIP-1242 is no substitute, because Kafka's controllers ignore it. Undefined if the peer does
+ * not name its cluster.
  */
 async function describeClusterId(connection: NodeConnection): Promise<string | undefined> {
   if (connection.versions(describeCluster) === undefined) return undefined;

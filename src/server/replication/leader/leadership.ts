@@ -402,7 +402,7 @@ export class Leadership {
 
   /** The backoff starts with the rejection, so that even with a slow controller the ISR can shrink between two attempts. */
   #withdrawHandover({ members }: PendingChange, errorCode: ErrorCode): void {
-    // The controllers of Kafka and of Sluice 0.3.0 and earlier see an empty ISR.
+    // Kafka's controllers see an empty ISR.
     const isUnsupported = errorCode === ErrorCode.INVALID_REQUEST;
     if (!isUnsupported && !isCertainlyNotApplied(errorCode)) return;
     const { clock, onHandoverRejected } = this.#environment;

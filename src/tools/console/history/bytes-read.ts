@@ -11,8 +11,7 @@ export type ReadCounters = ReadonlyMap<BrokerId, ReadonlyMap<string, number> | u
 export async function readCounters(cluster: Cluster): Promise<ReadCounters> {
   const countersOf = async (broker: BrokerId) => {
     const connection = await cluster.connection(broker);
-    const { versions } = connection;
-    if (!versions.serves(sluiceQuery) || versions.choose(sluiceQuery) < sluiceQuery.since.bytesRead) return undefined;
+    if (!connection.versions.serves(sluiceQuery)) return undefined;
     const { bytesRead } = await connection.request(sluiceQuery, { wantsBytesRead: true });
     return bytesRead ? new Map(bytesRead.map(({ topic, bytes }) => [topic, bytes])) : undefined;
   };

@@ -70,8 +70,7 @@ export async function checkSilentBrokerLimits(
   findings: Findings,
 ): Promise<void> {
   const connection = await cluster.connection(relay);
-  const { versions } = connection;
-  if (!versions.serves(sluiceQuery) || versions.choose(sluiceQuery) < sluiceQuery.since.problemsOf) return;
+  if (!connection.versions.serves(sluiceQuery)) return;
   for (const broker of silent) {
     const { errorCode, problems } = await connection.request(sluiceQuery, { wantsProblems: true, problemsOf: broker });
     if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `broker ${relay}`);

@@ -154,17 +154,15 @@ export class PeerServer {
     if (!this.#isLocalCluster(request.clusterId)) return fetchError(ErrorCode.INCONSISTENT_CLUSTER_ID);
     if (partition?.partition !== 0 || request.maxWaitMs < 0) return fetchError(ErrorCode.INVALID_REQUEST);
     const { node, readLog } = this.#dependencies;
-    // Sluice 0.1 brokers follow a single controller and send no epochs.
-    const isWithoutEpochs = partition.currentLeaderEpoch < 0;
     let stopListening = (): void => undefined;
     const reply = await new Promise<FetchReply | undefined>((resolve) => {
       const endWait = node.fetch(
         {
           kind: 'fetch',
-          epoch: isWithoutEpochs ? node.state.epoch : partition.currentLeaderEpoch,
+          epoch: partition.currentLeaderEpoch,
           replica: { id: request.replicaState.replicaId, directoryId: partition.replicaDirectoryId },
           offset: partition.fetchOffset,
-          lastEpoch: isWithoutEpochs ? Math.max(0, partition.lastFetchedEpoch) : partition.lastFetchedEpoch,
+          lastEpoch: partition.lastFetchedEpoch,
           highWatermark: partition.highWatermark,
         },
         cancellation.cancelled ? 0 : request.maxWaitMs,

@@ -18,7 +18,7 @@ export async function rejectUnknownConfigs(
   const [outcome] = await admin.describeConfigs([{ type, name: described }]);
   if (outcome?.ok !== true) return;
   const known = new Set(outcome.entries.map((entry) => entry.name));
-  // An earlier version hides this config, but rejects every other change to a topic that has it.
+  // This config is internal, so it may not be described, but a rollback to Apache Kafka must reset it.
   if (type === 'topic') known.add(ORIGIN_CONFIG);
   // A broker does not describe unset throttle rates, or a listener option whose stored value it currently ignores.
   const isOption = (key: string): boolean => type === 'broker' && findBrokerOption(key) !== undefined;
