@@ -27,8 +27,6 @@ const MESSAGE_ROW = /^\| `([^`]+)`/gm;
 const EARLIER_BUILDS = /\bearlier\s+(?:build|release|version|Sluice)s?\b|\bolder\s+(?:build|release|Sluice)s?\b/gi;
 /** Each released commit has a folder here, whose name begins with the commit's short name. */
 const RELEASES_FOLDER = join(projectRoot, 'test', 'released');
-/** A frozen fixture refers to paths as they were in its release. */
-const FROZEN_FILE = /^test\/released\/[\da-f]{7}/;
 const SHORT_COMMIT = /^[\da-f]{7}/;
 
 interface CheckResult {
@@ -73,7 +71,7 @@ function checkLinks(page: string, text: string, found: CheckResult): void {
 function checkPaths(files: readonly string[], found: CheckResult): void {
   const names = files.map((file) => relative(projectRoot, file).split(sep).join('/'));
   const index = new PathIndex(names);
-  for (const name of names.filter((each) => canNamePaths(each) && !FROZEN_FILE.test(each))) {
+  for (const name of names.filter(canNamePaths)) {
     const text = readFileSync(join(projectRoot, name), 'utf8');
     const programs = Array.from(text.matchAll(COMPILED_PROGRAM), ([, program]) => `${program}.ts`);
     for (const path of [...pathsIn(name, text), ...programs.filter((each) => !/NAME|PATH|^bundle\//.test(each))]) {
@@ -88,12 +86,12 @@ function isForUsers(page: string): boolean {
   return path === 'README.md' || (path.startsWith(`docs${sep}`) && !path.startsWith(join('docs', 'internals', sep)));
 }
 
-/** Commit hashes mean nothing to users, and upgrade steps belong in the upgrade guide. */
+/** Commit hashes mean nothing to users, and upgrade steps belong in the changelog. */
 function checkHistory(page: string, text: string, found: CheckResult): void {
   const commits = readdirSync(RELEASES_FOLDER).flatMap((name) => SHORT_COMMIT.exec(name) ?? []);
   if (commits.length === 0) throw new Error(`${RELEASES_FOLDER} has no releases`);
   for (const words of [...commits.filter((commit) => text.includes(commit)), ...(text.match(EARLIER_BUILDS) ?? [])]) {
-    const remedy = 'describe the present, and put a step of an upgrade in docs/reference/upgrading-old-versions.md';
+    const remedy = 'describe the present, and put an upgrade step in CHANGELOG.md';
     found.problems.push(`${relative(projectRoot, page)}: "${words}" is history; ${remedy}`);
   }
 }
