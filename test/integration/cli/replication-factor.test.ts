@@ -152,3 +152,18 @@ it('keeps the replicas of a stopped broker when raising, and drops them first wh
   await nodes.start(3);
   await Promise.all([hasFactor('raised', 3), hasFactor('lowered', 2)]);
 });
+
+it('replaces the replicas of an unregistered broker, and changes nothing if too few brokers remain', async () => {
+  await output('topics create orphaned --replica-assignment 1:3:2,3:2:1');
+  await output('topics create halfway --replica-assignment 1:2,2:3');
+  await Promise.all([hasFactor('orphaned', 3), hasFactor('halfway', 2)]);
+  await nodes.stop(3);
+  brokers = brokers.slice(0, 2);
+  await eventually(() => client.admin().unregisterBroker(3));
+  await eventually(async () => assert.match((await run('topics alter orphaned -r 2')).stderr, /3 is not registered/));
+  const { code, stderr } = await run('topics alter halfway -r 3 --execute');
+  assert.match(stderr, /only 2 are available/);
+  assert.equal(code, 1);
+  await output('topics alter orphaned -r 2 --execute');
+  await hasFactor('orphaned', 2);
+});

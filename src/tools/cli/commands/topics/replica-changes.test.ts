@@ -70,12 +70,12 @@ test('lowering removes the replica of a cordoned broker, unless it is the only o
   assert.deepEqual(targetOf(brokersIn('abb'), partitionOf([1, 2, 3]), 2, [1]), [1, 2]);
 });
 
-test('lowering keeps in-sync replicas first, then distinct racks, then the leader', () => {
+test('lowering keeps in-sync replicas first, then distinct racks, then the preferred leader', () => {
   const brokers = brokersIn('aab');
   assert.deepEqual(targetOf(brokers, partitionOf([3, 1, 2], { inSync: [1, 2], leader: 1 }), 2), [1, 2]);
   assert.deepEqual(targetOf(brokers, partitionOf([1, 2, 3]), 2), [1, 3]);
-  assert.deepEqual(targetOf(brokers, partitionOf([1, 2, 3], { leader: 2 }), 2), [2, 3]);
-  assert.deepEqual(targetOf(brokers, partitionOf([1, 2, 3], { leader: 3 }), 1), [3]);
+  assert.deepEqual(targetOf(brokers, partitionOf([1, 2, 3], { leader: 2 }), 2), [1, 3]);
+  assert.deepEqual(targetOf(brokers, partitionOf([1, 2, 3], { leader: 3 }), 1), [1]);
 });
 
 test('lowering keeps the last in-sync replica of a partition without a leader, and needs no available broker', () => {
@@ -107,4 +107,30 @@ test('an empty broker gets only its share of a large topic', () => {
   const moves = planReplicaChanges({ brokers, partitions }, 'orders', 2);
   const counts = brokers.map(({ id }) => moves.filter(({ target }) => target.includes(id)).length);
   assert.ok(Math.max(...counts) - Math.min(...counts) <= 2, String(counts));
+});
+
+test('lowering spreads a topic whose current or preferred leaders are skewed', () => {
+  const brokers = brokersIn('---');
+  const countsAfter = (factor: number, replicasOf: (partition: number) => number[]) => {
+    const partitions = Array.from({ length: 12 }, (_, partition) =>
+      partitionOf(replicasOf(partition), { partition, leader: 1 }),
+    );
+    const moves = planReplicaChanges({ brokers, partitions }, 'orders', factor);
+    return brokers.map(({ id }) => moves.filter(({ target }) => target.includes(id)).length);
+  };
+  const rotated = (at: number) => [0, 1, 2].map((step) => ((at + step) % 3) + 1);
+  for (const replicasOf of [rotated, () => [1, 2, 3]]) {
+    assert.deepEqual(countsAfter(1, replicasOf), [4, 4, 4]);
+    assert.deepEqual(countsAfter(2, replicasOf), [8, 8, 8]);
+  }
+});
+
+test('no target includes an unregistered broker, and its replica is replaced only if another one is in sync', () => {
+  const plan = (partition, factor: number) =>
+    planReplicaChanges({ brokers: brokersIn('aaa'), partitions: [partition] }, 'orders', factor, [8, 9])[0]!.target;
+  assert.deepEqual(plan(partitionOf([9, 1], { inSync: [1], leader: 1 }), 3), [1, 2, 3]);
+  assert.deepEqual(plan(partitionOf([9, 1, 2], { inSync: [1], leader: 1 }), 2), [1, 2]);
+  assert.deepEqual(plan(partitionOf([8, 9, 3], { inSync: [3], leader: 3 }), 2), [3, 1]);
+  assert.throws(() => plan(partitionOf([9, 1], { inSync: [1], leader: 1 }), 4), /only 3 are available/);
+  assert.throws(() => plan(partitionOf([9, 1], { inSync: [9], leader: -1 }), 3), { code: 'LEADER_NOT_AVAILABLE' });
 });

@@ -1,4 +1,7 @@
-/** Chooses the replicas to add or remove for a new replication factor. Unlike a rebalance, it never moves a replica. */
+/**
+ * Chooses the replicas to add or remove for a new replication factor. Unlike a rebalance, it moves a replica only if its broker
+ * is no longer registered, because the controller rejects any assignment that includes such a broker.
+ */
 
 import { type PlannedBroker, type PlannedReassignment, planLeaders } from '../../../../client/admin/rebalance-plan.ts';
 import type { ClusterPartition, ClusterState } from '../../../../client/public/admin/cluster-state.ts';
@@ -8,7 +11,12 @@ import { type BrokerId, partitionName } from '../../../../common/base/units.ts';
 type State = Pick<ClusterState, 'brokers' | 'partitions' | 'cordonedBrokers'>;
 
 /** Throws INVALID_REPLICATION_FACTOR if too few brokers can take a new replica, or LEADER_NOT_AVAILABLE. */
-export function planReplicaChanges(state: State, topic: string, factor: number): PlannedReassignment[] {
+export function planReplicaChanges(
+  state: State,
+  topic: string,
+  factor: number,
+  unregistered: readonly BrokerId[] = [],
+): PlannedReassignment[] {
   const partitions = state.partitions.filter((each) => each.topic === topic);
   const brokers = new Map(state.brokers.map((each) => [each.id, each]));
   const isUp = (id: BrokerId): boolean => brokers.get(id)?.fenced === false;
@@ -23,20 +31,23 @@ export function planReplicaChanges(state: State, topic: string, factor: number):
   /** The topic comes first, because otherwise an empty broker would get a replica of each of its partitions. */
   const load = (id: BrokerId): number[] => [ofTopic.of(id), total.of(id), id];
 
-  const raise = ({ partition, replicas }: ClusterPartition): BrokerId[] => {
+  const raise = ({ partition }: ClusterPartition, replicas: readonly BrokerId[]): BrokerId[] => {
     const candidates = open.map(({ id }) => id).filter((id) => !replicas.includes(id));
     const possible = replicas.length + candidates.length;
     if (possible < factor) throw tooFewBrokers(partitionName(topic, partition), factor, possible);
     return extend(replicas, candidates, factor, (id, chosen) => [...crowding(id, chosen), ...load(id)]);
   };
-  const lower = ({ partition, replicas, inSync, leader }: ClusterPartition): BrokerId[] => {
-    if (inSync.length === 0) throw noInSyncReplica(partitionName(topic, partition));
+  const settled = new ReplicaCounts(partitions.filter(({ replicas }) => replicas.length === factor));
+  const holders = open.filter(({ id }) => ofTopic.of(id) > 0).length;
+  const fairShare = Math.ceil((partitions.length * factor) / Math.max(1, holders));
+  /** The current leader does not count, because a restart moves leaders for minutes, and the result is permanent. */
+  const lower = ({ inSync }: ClusterPartition, replicas: readonly BrokerId[]): BrokerId[] => {
     const kept = extend([], replicas, factor, (id, chosen) => [
       Number(!inSync.includes(id)),
       ...crowding(id, chosen),
       Number(!isOpen(id)),
-      Number(id !== leader),
       Number(!isUp(id)),
+      Number(settled.of(id) >= fairShare),
       Number(id !== replicas[0]),
       ...load(id),
     ]);
@@ -46,12 +57,14 @@ export function planReplicaChanges(state: State, topic: string, factor: number):
   const moves = partitions
     .filter(({ replicas }) => replicas.length !== factor)
     .map((each) => {
-      const { partition, replicas, bytes } = each;
-      const target = replicas.length < factor ? raise(each) : lower(each);
-      for (const counts of [total, ofTopic]) {
-        counts.add(replicas, -1);
-        counts.add(target, 1);
-      }
+      const { partition, replicas, inSync, bytes } = each;
+      const registered = replicas.filter((id) => !unregistered.includes(id));
+      const removesReplicas = registered.length < replicas.length || factor < replicas.length;
+      if (removesReplicas && !registered.some((id) => inSync.includes(id)))
+        throw noInSyncReplica(partitionName(topic, partition));
+      const target = registered.length < factor ? raise(each, registered) : lower(each, registered);
+      for (const counts of [total, ofTopic]) counts.add(replicas, -1);
+      for (const counts of [total, ofTopic, settled]) counts.add(target, 1);
       return { topic, partition, replicas, bytes, target };
     });
   return withBalancedLeaders(moves, open);

@@ -1,5 +1,6 @@
 /** `sluice topics alter --replication-factor`: a reassignment of one topic, which may run alongside those of others. */
 
+import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
 import {
   availableBrokers,
@@ -9,6 +10,7 @@ import {
 import { startReassignments } from '../../../../client/public/admin/reassignment-plan.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { BrokerId } from '../../../../common/base/units.ts';
+import { describeCluster } from '../../../../common/protocol/apis/describe-cluster.ts';
 import { dropsReplicas, planReassignment } from '../../../inspect/plans/reassignments.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -35,13 +37,18 @@ export async function alterReplicationFactor(
   const state = await readClusterState(admin);
   const changed = state.partitions.filter(({ topic, replicas }) => topic === name && replicas.length !== factor);
   const isRaised = changed.some(({ replicas }) => replicas.length < factor);
-  for (const id of changed.length > 0 ? downBrokers(state) : [])
-    printMessage(
-      `broker ${id} is down, so ${isRaised ? 'it keeps its replicas but gets no new ones' : 'its out-of-sync replicas are among the first to be removed'}`,
-    );
+  const unregistered = await unregisteredBrokers(cluster, state);
+  for (const id of changed.length > 0 ? downBrokers(state) : []) {
+    if (unregistered.includes(id))
+      printMessage(`broker ${id} is not registered, so its replicas are removed or replaced`);
+    else
+      printMessage(
+        `broker ${id} is down, so ${isRaised ? 'it keeps its replicas but gets no new ones' : 'its out-of-sync replicas are among the first to be removed'}`,
+      );
+  }
   if (changed.length > 0)
     for (const id of state.cordonedBrokers ?? []) printMessage(cordonMessage(id, state.partitions));
-  const moves = planReplicaChanges(state, name, factor);
+  const moves = planReplicaChanges(state, name, factor, unregistered);
   const plan = { moves, stuck: [] };
   printPlan(plan, options);
   if (moves.length === 0) return;
@@ -51,6 +58,13 @@ export async function alterReplicationFactor(
   await startReassignments(admin, plan, { throttle: undefined, brokers: state.brokers, onOutcomes: reportFailures });
   if (process.exitCode === undefined)
     printMessage('The reassignment has started. Run sluice cluster reassignments to follow it.');
+}
+
+/** Before DescribeCluster version 2, an unlisted broker may only be restarting, so it counts as registered. */
+async function unregisteredBrokers(cluster: Cluster, state: ClusterState): Promise<BrokerId[]> {
+  const { versions } = await cluster.connection('any');
+  if (!versions.serves(describeCluster) || versions.choose(describeCluster) < 2) return [];
+  return downBrokers(state).filter((id) => !state.brokers.some((broker) => broker.id === id));
 }
 
 /** Some clusters do not list their fenced brokers, which then appear only as replicas. */
