@@ -42,6 +42,7 @@ import { checkMirrors } from './mirror-checks.ts';
 import { checkQueues } from './queue-checks.ts';
 import { checkController, checkObservers } from './quorum-checks.ts';
 import { checkSchemasTopic } from './registry-checks.ts';
+import { readReplicaPlacement } from './replication-checks.ts';
 import { checkRestores } from './restore-checks.ts';
 import { checkFutureTimestamps } from './retention-checks.ts';
 import { checkTier } from './tier-checks.ts';
@@ -147,7 +148,10 @@ export async function checkCluster(
     // Leaders can be checked without configs.
     const minIsr = await readMinIsr(admin, topics).catch(recoverWith(new Map<string, number>(), 'UNSUPPORTED_VERSION'));
     const interruptedRebuilds = await findInterruptedRebuilds(cluster, brokers, state.partitions);
-    blocked = checkPartitions(state, minIsr, findings, { ...outage, interruptedRebuilds });
+    // The check of this broker's settings reports a failure to read them.
+    const placement =
+      brokers.length === 0 ? undefined : await readReplicaPlacement(admin, brokers[0]!).catch(() => undefined);
+    blocked = checkPartitions(state, minIsr, findings, { ...outage, interruptedRebuilds }, placement);
   };
   const mayCommit = (): boolean => !blocked.some(({ topic }) => topic === OFFSETS_TOPIC);
   let progress: GroupProgress | undefined;

@@ -17,8 +17,7 @@ import { type PartitionHealth, partitionHealth } from '../../../server/inspect/p
 import type { MinIsrByTopic } from '../cluster/min-isr.ts';
 import type { Command } from './command-text.ts';
 import type { Advice, Findings } from './findings.ts';
-
-const RECOMMENDED_REPLICAS = 3;
+import { checkReplication, type ReplicaPlacement } from './replication-checks.ts';
 
 export function checkVersions(
   brokers: ReadonlyMap<BrokerId, { readonly versions: BrokerVersions }>,
@@ -52,8 +51,6 @@ export interface Outage {
 
 const NO_OUTAGE: Outage = { silent: new Set(), isFrozen: false };
 const MAX_SUGGESTED_ELECTIONS = 5;
-/** Limits the length of the suggested command. The next run lists the remaining topics. */
-const MAX_NAMED_TOPICS = 5;
 
 export function startBrokerRemedy(id: BrokerId): string {
   return `Start broker ${id} (docs/runbooks/operations.md, "Start a stopped broker").`;
@@ -91,6 +88,7 @@ export function checkPartitions(
   minIsr: MinIsrByTopic,
   findings: Findings,
   outage: Outage = NO_OUTAGE,
+  placement?: ReplicaPlacement,
 ): ClusterPartition[] {
   const { silent, isFrozen } = outage;
   const { partitions } = state;
@@ -124,7 +122,7 @@ export function checkPartitions(
   if (unavailable.length + underReplicated.length === 0) {
     findings.ok('replicas', `all ${partitions.length} partitions have a leader, and all replicas are in sync`);
   }
-  checkReplication(state, minIsr, outage, findings);
+  checkReplication(state, { minIsr, placement, isResponding: !isFrozen && silent.size === 0 }, findings);
   return [...unavailable, ...underMinIsr];
 }
 
@@ -169,41 +167,6 @@ function reportUnavailable(
     const total = state.partitions.filter((each) => each.topic === topic).length;
     const message = `the ${kind}s in ${count} of ${formatCounted(total, 'partition')} of ${topic} have no coordinator: they cannot commit, and are missing from listings`;
     findings.error('coordinators', message, start);
-  }
-}
-
-/** Checks that every partition can survive the loss of a broker, provided the cluster has enough brokers. */
-function checkReplication(state: ClusterState, minIsr: MinIsrByTopic, outage: Outage, findings: Findings): void {
-  const { partitions, brokers } = state;
-  if (brokers.length < RECOMMENDED_REPLICAS) return;
-  const single = partitions.filter(({ replicas }) => replicas.length === 1);
-  if (single.length > 0) {
-    // The suggested command contacts every unfenced broker, and new replicas need a leader to replicate from.
-    const canAdd =
-      !outage.isFrozen &&
-      outage.silent.size === 0 &&
-      availableBrokers(state).length >= RECOMMENDED_REPLICAS &&
-      single.every(({ leader }) => leader >= 0);
-    const step = canAdd
-      ? 'Add replicas with this command.'
-      : 'Add replicas once all nodes respond and these partitions have leaders.';
-    const remedy = `${step} For new topics, set default.replication.factor=3.`;
-    const topics = [...new Set(single.map(({ topic }) => topic))];
-    const selection = topics.slice(0, MAX_NAMED_TOPICS).flatMap((topic) => ['--topic', topic]);
-    const options = [...selection, '--replication-factor', '3', '--execute'];
-    const message = `${formatPartitions(single)} with only one replica: if its disk fails, the records are lost`;
-    findings.warning(
-      'safety',
-      message,
-      canAdd ? { remedy, commands: [{ verb: 'cluster rebalance', options }] } : remedy,
-    );
-  }
-  const weak = partitions.filter(
-    ({ topic, replicas }) => replicas.length >= RECOMMENDED_REPLICAS && minIsr.get(topic) === 1,
-  );
-  if (weak.length > 0) {
-    const remedy = 'Set min.insync.replicas=2, so that an acknowledged record is on at least two brokers.';
-    findings.note('safety', `${formatPartitions(weak)} with min.insync.replicas=1`, remedy);
   }
 }
 

@@ -126,6 +126,21 @@ describe('cluster checks', () => {
     assert.deepEqual(found({}, 1), ['note safety']);
   });
 
+  it('find topics with fewer replicas than a new topic would get', () => {
+    const check = (replicas: number[], brokerCount: number, placement = {}) =>
+      problems((findings) => {
+        const state = stateWith([partition({ replicas, inSync: replicas })]);
+        const some = { ...state, brokers: state.brokers.slice(0, brokerCount) };
+        const given = { defaultFactor: undefined, isOnePerHost: false, ...placement };
+        checkPartitions(some, new Map([['t', 2]]), findings, undefined, given);
+      });
+    assert.deepEqual([check([1], 1), check([1, 2], 2), check([1, 2, 3], 3)], [[], [], []]);
+    assert.deepEqual([check([1], 2), check([1, 2], 3)], [['note safety'], ['note safety']]);
+    assert.deepEqual(check([1], 3), ['warning safety']);
+    assert.deepEqual(check([1, 2], 3, { defaultFactor: 2 }), []);
+    assert.deepEqual(check([1], 3, { isOnePerHost: true }), [], 'all brokers are on one host');
+  });
+
   it('find missing and fenced brokers', () => {
     const fenced = [1, 2].map((id) => ({ id, host: 'h', port: id, rack: null, fenced: id === 2 }));
     const state = stateWith([partition({})], { brokers: fenced });
