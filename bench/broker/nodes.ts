@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { NO_FSYNC } from '../../src/server/config/no-fsync.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { JVM_FLAGS } from '../../test/harness/kafka/apache-kafka.ts';
 import type { S3Server } from '../../test/harness/object-store/s3-server.ts';
@@ -235,6 +236,8 @@ function writeProperties(layout: Layout, index: number): string {
     'share.coordinator.state.topic.replication.factor': ports.length,
     'share.coordinator.state.topic.min.isr': Math.min(2, ports.length),
     'group.initial.rebalance.delay.ms': 0,
+    // This is Kafka's default. By its own default, Sluice would fsync each write to a single replica.
+    ...NO_FSYNC,
     // With the default, most of 1,000 connections wait for the kernel to repeat their first packet.
     'socket.listen.backlog.size': 1024,
     // The data of one window must be gone before the next one, or the kernel would write it meanwhile.

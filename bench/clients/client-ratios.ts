@@ -12,8 +12,8 @@ import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Client } from '../../src/index.ts';
-import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import { machine, median, table } from '../harness/results.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 import { confluent, kafkajs, sluiceKafkajs } from './kafkajs.ts';
 import type { LoadedClient } from './loaded-client.ts';
 import { platformatic } from './platformatic.ts';
@@ -79,7 +79,7 @@ if (realpathSync(node) !== realpathSync(process.execPath))
   process.exit(spawnSync(node, process.argv.slice(1), { stdio: 'inherit' }).status ?? 1);
 
 // Each group has one member, so it need not wait for others.
-const broker = await startSluice({ settings: { 'group.initial.rebalance.delay.ms': '0' } });
+const broker = await startWithoutFsync({ settings: { 'group.initial.rebalance.delay.ms': '0' } });
 const { bootstrap } = broker;
 const clients = await startClients(bootstrap);
 const rows: string[][] = [];

@@ -12,7 +12,7 @@ import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { Client } from '../../src/index.ts';
-import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 import { fill } from './fill-topic.ts';
 import { nodeFor } from './successors.ts';
 
@@ -138,7 +138,7 @@ async function main(): Promise<void> {
   const options = parse();
   const node = await nodeFor(options.clients);
   // Each group has one member, so it need not wait for others.
-  const broker = await startSluice({ settings: { 'group.initial.rebalance.delay.ms': '0' } });
+  const broker = await startWithoutFsync({ settings: { 'group.initial.rebalance.delay.ms': '0' } });
   execFileSync('taskset', ['-a', '-p', '-c', String(BROKER_CORE), String(broker.child.pid)]);
   const client = new Client({ brokers: broker.bootstrap });
   const samples: Sample[] = [];

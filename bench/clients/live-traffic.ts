@@ -11,10 +11,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import * as sluiceKafkajs from '../../src/client/kafkajs/index.ts';
 import { Client } from '../../src/index.ts';
-import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import { NetworkLink } from '../../test/harness/system/network-link.ts';
 import { clientsDirectory } from '../../test/harness/system/paths.ts';
 import { unusedPort } from '../../test/harness/system/ports.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 
 const ROUND_TRIPS_MS = [0, 60];
 const WARM_UP_MS = 5000;
@@ -104,7 +104,7 @@ async function measure(brokers: string[], topic: string): Promise<number[]> {
 const link = new NetworkLink();
 const address = `127.0.0.1:${await link.open()}`;
 link.targetPort = await unusedPort();
-const broker = await startSluice({
+const broker = await startWithoutFsync({
   port: link.targetPort,
   settings: {
     listeners: `PLAINTEXT://127.0.0.1:${link.targetPort}`,

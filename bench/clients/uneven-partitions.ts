@@ -15,9 +15,9 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import * as ownKafkaJS from '../../src/client/kafkajs/index.ts';
 import * as ownBuild from '../../src/index.ts';
-import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import { clientsDirectory } from '../../test/harness/system/paths.ts';
 import { formatNumber, goal, machine, median, table } from '../harness/results.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 
 type KafkaJS = typeof ownKafkaJS;
 
@@ -40,7 +40,7 @@ const standIn = await load(ownKafkaJS, 'kafkajs/index.js');
 const kafkajs: KafkaJS = createRequire(join(clientsDirectory, 'node', 'package.json'))('kafkajs');
 
 const settings = { 'group.initial.rebalance.delay.ms': '0' };
-const broker = values.brokers === undefined ? await startSluice({ settings }) : undefined;
+const broker = values.brokers === undefined ? await startWithoutFsync({ settings }) : undefined;
 const brokers = values.brokers ?? broker!.bootstrap;
 const client = new Client({ brokers });
 const producer = client.producer();

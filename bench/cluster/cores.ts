@@ -9,12 +9,12 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
-import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import { findDrain } from '../harness/generators.ts';
 import { createTopic } from '../harness/new-topic.ts';
 import { childrenOf, cpuSeconds } from '../harness/process-usage.ts';
 import { type Frames, replay, writeFrames } from '../harness/recorded-frames.ts';
 import { formatNumber, median, table, writeResults } from '../harness/results.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 
 interface Shape {
   readonly label: string;
@@ -69,7 +69,7 @@ interface Setting {
 
 async function measure(setting: Setting): Promise<Sample[]> {
   const home = makeTemporaryDirectory('sluice-bench-cores');
-  const broker = await startSluice({ brokers: setting.brokers });
+  const broker = await startWithoutFsync({ brokers: setting.brokers });
   try {
     await broker.ready;
     const pids = [broker.child.pid!, ...childrenOf(broker.child.pid!)];

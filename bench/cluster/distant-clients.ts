@@ -8,6 +8,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { NO_FSYNC } from '../../src/server/config/no-fsync.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { TestAuthority } from '../../test/harness/security/certificates.ts';
 import { findReleasedSluice } from '../../test/harness/sluice/released-sluice.ts';
@@ -76,6 +77,7 @@ async function measure(main: string, buffers: Record<string, string>): Promise<n
     'ssl.keystore.type': 'PKCS12',
     'ssl.keystore.location': join(home, 'broker.p12'),
     'ssl.keystore.password': 'secret',
+    ...NO_FSYNC,
     ...buffers,
   };
   const broker = new SluiceProcess(['--data-dir', join(home, 'data')], { main, settings, launcher: cgroup.launcher });

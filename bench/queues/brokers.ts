@@ -12,13 +12,13 @@
 import { parseArgs } from 'node:util';
 import { startApacheKafka } from '../../test/harness/kafka/apache-kafka.ts';
 import { KAFKA_VERSION, kafkaClassPath } from '../../test/harness/kafka/kafka-jars.ts';
-import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import type { RunningBroker } from '../../test/harness/system/running-broker.ts';
 import { findConsumer } from '../harness/generators.ts';
 import { compileProgram, runForNumbers } from '../harness/native-program.ts';
 import { createTopic } from '../harness/new-topic.ts';
 import { cpuSeconds } from '../harness/process-usage.ts';
 import { formatNumber, median, table, writeResults } from '../harness/results.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 import { activeMq, type QueueSystem, rabbitMq } from './queue-brokers.ts';
 import { queueClassPath, runQueueClient } from './queue-client.ts';
 
@@ -73,7 +73,7 @@ async function measureWork({ system, measure, pid, messages, run }: Work): Promi
 }
 
 async function startLog(system: (typeof LOGS)[number]): Promise<RunningBroker> {
-  if (system === 'sluice') return startSluice();
+  if (system === 'sluice') return startWithoutFsync();
   const classPath = await kafkaClassPath();
   if (classPath.value === undefined) throw new Error(`Apache Kafka is not available: ${classPath.reason}`);
   return startApacheKafka({ classPath: classPath.value, flags: 'benchmark' });

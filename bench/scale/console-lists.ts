@@ -17,10 +17,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Client } from '../../src/client/public/client.ts';
 import { ConsolePage, skipReason } from '../../test/harness/console/browser.ts';
-import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../../test/harness/system/ports.ts';
 import { cpuSeconds } from '../harness/process-usage.ts';
 import { quantile } from '../harness/results.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
@@ -212,7 +212,7 @@ function report(what: string, timings: readonly Timing[], format: (ms: number) =
 async function withBroker(page: ConsolePage, measure: (setup: Setup) => Promise<unknown>): Promise<void> {
   const [port, httpPort] = (await unusedPorts(2)) as [number, number];
   const address = `127.0.0.1:${httpPort}`;
-  const broker = await startSluice({ port, settings: { 'sluice.http.listener': address } });
+  const broker = await startWithoutFsync({ port, settings: { 'sluice.http.listener': address } });
   try {
     await using client = new Client({ brokers: broker.bootstrap });
     await measure({

@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Client } from '../../src/client/public/client.ts';
+import { NO_FSYNC } from '../../src/server/config/no-fsync.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { ConsolePage, skipReason } from '../../test/harness/console/browser.ts';
 import { SluiceProcess } from '../../test/harness/sluice/sluice-process.ts';
@@ -59,7 +60,7 @@ async function startBroker(dataDirectory: string): Promise<Broker> {
   const [port, httpPort] = (await unusedPorts(2)) as [number, number];
   const reporter = `data:text/javascript,${encodeURIComponent(MEMORY_REPORTER)}`;
   const { child } = new SluiceProcess(['--port', String(port), '--data-dir', dataDirectory, '--log-level', 'warn'], {
-    settings: { 'sluice.http.listener': `localhost:${httpPort}` },
+    settings: { ...NO_FSYNC, 'sluice.http.listener': `localhost:${httpPort}` },
     nodeFlags: ['--expose-gc', '--import', reporter],
     hasChannel: true,
   });

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { MAX_REQUEST_ELEMENTS } from '../../src/common/protocol/reader.ts';
 import type { Api } from '../../src/common/protocol/schema.ts';
+import { NO_FSYNC } from '../../src/server/config/no-fsync.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { declaredSchemas } from '../../test/harness/protocol/declared-schemas.ts';
 import {
@@ -63,7 +64,7 @@ async function startBroker(isPermitted: boolean) {
     'sluice.partitions.per.request.max': '100',
   };
   const sluice = new SluiceProcess(['--host', '127.0.0.1', '--port', String(port), '--data-dir', data], {
-    settings: options,
+    settings: { ...NO_FSYNC, ...options },
     nodeFlags: [`--max-old-space-size=${HEAP_MEBIBYTES}`],
   });
   await sluice.ready;

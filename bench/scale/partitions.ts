@@ -12,6 +12,7 @@ import { type Channel, connect } from '../../src/common/network/channel.ts';
 import { createTopics } from '../../src/common/protocol/apis/create-topics.ts';
 import { produce } from '../../src/common/protocol/apis/produce.ts';
 import { buildBatch } from '../../src/common/records/builder.ts';
+import { NO_FSYNC } from '../../src/server/config/no-fsync.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { SluiceProcess } from '../../test/harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../../test/harness/system/ports.ts';
@@ -43,7 +44,7 @@ async function start(): Promise<Running & { readonly ms: number; readonly servin
   const [port] = (await unusedPorts(1)) as [number];
   const began = performance.now();
   const args = ['--port', String(port), '--data-dir', `${home}/data`, '--log-level', 'warn'];
-  const { child } = new SluiceProcess(args, { nodeFlags: process.execArgv });
+  const { child } = new SluiceProcess(args, { settings: NO_FSYNC, nodeFlags: process.execArgv });
   await waitUntilServing({ child, port, timeoutMs: TIMEOUT_MS });
   const servingMs = performance.now() - began;
   const ms = (await firstAcknowledgement(port)) - began;

@@ -13,9 +13,9 @@
 import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
-import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import { svg } from '../harness/plot.ts';
 import { formatNumber, median, table, writeResults } from '../harness/results.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 import { CURVES, type Curve, FULL, type Point, type Scale, SMOKE } from './scaling-curves.ts';
 
 function selectedValues(curve: Curve, scale: Scale): number[] {
@@ -24,7 +24,7 @@ function selectedValues(curve: Curve, scale: Scale): number[] {
 
 async function measureCurve(curve: Curve, scale: Scale, values: readonly number[]): Promise<Point[]> {
   const home = makeTemporaryDirectory('sluice-bench-scaling');
-  const broker = await startSluice();
+  const broker = await startWithoutFsync();
   const points: Point[] = [];
   try {
     const stored = { records: 0, bytes: 0 };

@@ -11,11 +11,12 @@ import { Client } from '../../src/index.ts';
 import { encodeRecord } from '../../src/server/registry/store/records.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { findReleasedSluice } from '../../test/harness/sluice/released-sluice.ts';
-import { MAIN, startSluice } from '../../test/harness/sluice/sluice-process.ts';
+import { MAIN } from '../../test/harness/sluice/sluice-process.ts';
 import { unusedPorts } from '../../test/harness/system/ports.ts';
 import { firstAcknowledgement } from '../harness/first-record.ts';
 import { residentMebibytes } from '../harness/process-usage.ts';
 import { median } from '../harness/results.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 
 const VERSIONS = Number(process.argv[2] ?? 50_000);
 const VERSIONS_PER_SUBJECT = 10;
@@ -44,7 +45,7 @@ if (process.argv[3] !== undefined) await compareStarts(process.argv[3]);
 
 /** Each version has a batch of its own, as after a registration. */
 async function fill(): Promise<void> {
-  const broker = await startSluice({ dataDirectory });
+  const broker = await startWithoutFsync({ dataDirectory });
   try {
     await using client = new Client({ brokers: broker.bootstrap });
     await client.admin().createTopic({ name: '_schemas', configs: { 'cleanup.policy': 'compact' } });
@@ -69,7 +70,7 @@ function recordOf(index: number) {
 }
 
 async function measureRegistry(): Promise<void> {
-  const broker = await startSluice({ dataDirectory, settings });
+  const broker = await startWithoutFsync({ dataDirectory, settings });
   const pid = broker.child.pid!;
   const agent = new Agent({ keepAlive: true });
   try {
@@ -105,7 +106,7 @@ async function compareStarts(commit: string): Promise<void> {
   const other = await findReleasedSluice(commit);
   assert.ok(other.value !== undefined, JSON.stringify(other));
   const startMs = async (main: string): Promise<number> => {
-    const broker = await startSluice({ main, waitUntilReady: false });
+    const broker = await startWithoutFsync({ main, waitUntilReady: false });
     try {
       await firstAcknowledgement(broker.port);
       return cpuMs(broker.child.pid!);

@@ -19,11 +19,12 @@ import { parseArgs } from 'node:util';
 import { allOrThrow } from '../../src/client/admin/outcome.ts';
 import { Client } from '../../src/index.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
-import { MAIN, startSluice } from '../../test/harness/sluice/sluice-process.ts';
+import { MAIN } from '../../test/harness/sluice/sluice-process.ts';
 import type { RunningBroker } from '../../test/harness/system/running-broker.ts';
 import { touchFreeMemory } from '../harness/page-cache.ts';
 import { cpuSeconds, endedChildrenCpuSeconds, residentMebibytes } from '../harness/process-usage.ts';
 import { goal, machine, median, table } from '../harness/results.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 
 const { values: flags } = parseArgs({
   options: {
@@ -148,7 +149,7 @@ async function timed(mebibytes: number, program: string, args: readonly string[]
 }
 
 async function withBroker<T>(work: (broker: RunningBroker) => Promise<T>): Promise<T> {
-  const broker = await startSluice({});
+  const broker = await startWithoutFsync({});
   return work(broker).finally(() => broker.remove());
 }
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { eventually } from '../../src/common/base/until.test-support.ts';
 import { Client } from '../../src/index.ts';
-import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import { flushPageCache } from '../harness/page-cache.ts';
 import { residentMebibytes } from '../harness/process-usage.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 import { MEBIBYTE, TIERED, untilOnlyRemote, WAIT, write } from './topics.ts';
 
 const NEW_BROKERS = 5;
@@ -20,7 +20,7 @@ export interface Growth {
 export async function measureGrowth(home: string, settings: Record<string, string>, segments: number): Promise<Growth> {
   const first = { dataDirectory: join(home, `data-${segments}`), settings: { ...settings, 'node.id': '1' } };
   const topic = 'history';
-  const writer = await startSluice(first);
+  const writer = await startWithoutFsync(first);
   const brokers = [writer];
   try {
     const { port, bootstrap } = writer;
@@ -31,7 +31,7 @@ export async function measureGrowth(home: string, settings: Record<string, strin
     await untilOnlyRemote(writer, topic, segments);
     // After a restart, the memory shows what the segments need, and not what the writes have left behind.
     await writer.stop();
-    const leader = await startSluice({ ...first, port });
+    const leader = await startWithoutFsync({ ...first, port });
     brokers.push(leader);
     await eventually(async () => {
       assert.equal((await admin.describeTieredStorage()).partitions[0]?.remoteSegments, segments);
@@ -48,7 +48,7 @@ export async function measureGrowth(home: string, settings: Record<string, strin
         'process.roles': 'broker',
         'controller.quorum.voters': `1@${bootstrap}`,
       };
-      const follower = await startSluice({ settings: { ...settings, ...joining } });
+      const follower = await startWithoutFsync({ settings: { ...settings, ...joining } });
       brokers.push(follower);
       await follower.ready;
       await flushPageCache();

@@ -20,10 +20,10 @@ import { aivenSettings, findAivenPlugIn } from '../../test/harness/kafka/aiven-p
 import { startApacheKafka } from '../../test/harness/kafka/apache-kafka.ts';
 import { kafkaClassPath } from '../../test/harness/kafka/kafka-jars.ts';
 import type { S3Server } from '../../test/harness/object-store/s3-server.ts';
-import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import type { RunningBroker } from '../../test/harness/system/running-broker.ts';
 import type { Available } from '../../test/harness/system/toolchain.ts';
 import { machine, median, table } from '../harness/results.ts';
+import { startWithoutFsync } from '../harness/start-sluice.ts';
 import { type Growth, measureGrowth } from './growth.ts';
 import { measureReads, measureWrites, type TieredTopic } from './rounds.ts';
 import { bucketSettings, directorySettings, startMinio } from './stores.ts';
@@ -143,7 +143,7 @@ async function reportReads(name: string, broker: RunningBroker, topics: readonly
 /** The cache has its default size, unless all topics would fit into that. */
 function startWith(settings: Record<string, string>, environment: Readonly<Record<string, string>> = {}) {
   const cache = { 'sluice.remote.storage.cache.bytes': String(Math.min(1024, size.mebibytes) * MEBIBYTE) };
-  return startSluice({ settings: { ...settings, ...cache }, environment });
+  return startWithoutFsync({ settings: { ...settings, ...cache }, environment });
 }
 
 function startWithBucket(s3: S3Server) {

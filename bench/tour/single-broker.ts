@@ -32,7 +32,7 @@ export async function measureSingleBroker(tour: Tour): Promise<void> {
     })();
     const [{ produced, consumed }, peak] = await Promise.all([workload, peakMebibytes(nodes, workload)]);
     await client.close();
-    tour.report('Produce throughput, 128 KiB batches', formatThroughput(produced));
+    tour.report('Produce throughput, 128 KiB batches, fsynced', formatThroughput(produced));
     tour.report('Consume throughput', formatThroughput(consumed));
     tour.report('Peak memory usage under that workload', `${Math.round(peak)} MiB`);
   });

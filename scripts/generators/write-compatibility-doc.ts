@@ -69,6 +69,12 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
   decompresses to more than [128 MiB, or less in a small container](limits.md#memory-budget-in-a-container).
   \`sluice.record.validation.enable=false\` skips the validation of records for a topic or a broker, which saves CPU time but lets a
   faulty producer store a batch that stops consumers.
+- **A partition with one replica is fsynced before each acknowledgment,** because \`flush.messages\` defaults to 1 for it. Kafka never
+  waits for an fsync by default, so a power failure loses acknowledged records. An explicit \`flush.messages\` or
+  \`log.flush.interval.messages\` [opts out](../guides/deployment.md#power-failures-and-fsync).
+- **New topics are replicated by default.** Unless \`default.replication.factor\` is set, a topic gets
+  [one replica per broker, up to three](cluster-behavior.md#replication-factor-of-new-topics), and with three also the topic config
+  \`min.insync.replicas=2\`. Kafka gives it one replica. DescribeConfigs still reports 1 as the default of the broker option.
 - **Broker configuration:** Kafka stores unknown broker configs, but Sluice rejects them because it has no plugins that
   could use them. Changing \`listeners\` or \`listener.security.protocol.map\` requires a restart.
 - **64-bit values:** Timestamps and committed offsets above 2^53, such as nanosecond timestamps, keep their full precision

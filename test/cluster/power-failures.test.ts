@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { seededRandom } from '../../src/common/base/random.ts';
 import { firstSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { Client } from '../../src/index.ts';
+import { NO_FSYNC } from '../../src/server/config/no-fsync.ts';
 import { PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { FILE_SYSTEMS, SKIP_LOOP_DISKS as skip } from '../harness/cluster/loop-disk.ts';
 import { startProcessCluster } from '../harness/cluster/start-cluster.ts';
@@ -21,21 +22,30 @@ const FAILURES = Number(process.env.SLUICE_POWER_FAILURES ?? 17);
 const BULK = { transactions: 36, valueBytes: 2 ** 19, everyFailures: 9 };
 const COMPACTED = { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.cleanable.dirty.ratio': '0.01' };
 
+const FSYNC = { 'log.flush.interval.messages': '1' };
+
 const SCENARIOS = [
-  { name: 'a single node', nodes: 'single', isDurable: false },
+  { name: 'a single node', nodes: 'single', isDurable: true },
+  { name: 'a single node without fsync', nodes: 'single', isDurable: false, settings: NO_FSYNC },
   { name: 'one of three nodes', nodes: 'combined', isDurable: true },
-  { name: 'all three nodes, with flush.messages=1', nodes: 'combined', isDurable: true, hitsAll: true },
+  {
+    name: 'all three nodes, with flush.messages=1',
+    nodes: 'combined',
+    isDurable: true,
+    hitsAll: true,
+    settings: FSYNC,
+  },
 ];
 
 for (const fileSystem of FILE_SYSTEMS) {
-  for (const { name, nodes, isDurable, hitsAll } of SCENARIOS) {
+  for (const { name, nodes, isDurable, hitsAll, settings } of SCENARIOS) {
     test(`${fileSystem}: power failures of ${name}`, { skip }, async (context) => {
       const random = seededRandom(firstSeed);
       const cluster = await startProcessCluster({
         layout: { ...PLAIN_LAYOUT, nodes, security: 'secured' },
         fileSystem,
         diskBytes: 2 ** 30,
-        settings: { 'log.cleaner.backoff.ms': '500', ...(hitsAll && { 'log.flush.interval.messages': '1' }) },
+        settings: { 'log.cleaner.backoff.ms': '500', ...settings },
       });
       const client = new Client({ brokers: cluster.bootstrap });
       let workload: Workload | undefined;

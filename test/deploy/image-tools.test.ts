@@ -159,7 +159,6 @@ itWithEngine(
       [`node -e '${print}' http://kafka:8081/subjects http://localhost:18081/subjects`, /^\[\]\s*\[\]/],
       ['ls /var/lib/redpanda/data', /^a-3$/m],
       ['rpk topic create d -X user=a', /-X user is not supported/, 2],
-      ['redpanda start --unsafe-bypass-fsync=false', /to fsync each write/, 2],
       ['redpanda start --seeds kafka:33145', /--seeds is not supported/, 2],
       ['rpk redpanda start --set redpanda.enable_sasl=true', /enable_sasl is not supported/, 2],
       ['mkdir /var/lib/redpanda/data/redpanda; redpanda start', /cannot read Redpanda's files/, 1],

@@ -16,7 +16,7 @@ import {
 } from './group-config.ts';
 import { isMirrorConfig } from './mirrors.ts';
 import { canonicalText, isSensitive, type Option, type OptionType } from './option.ts';
-import { resolveTopicConfig } from './topic-config.ts';
+import { flushesSoleReplica, resolveTopicConfig } from './topic-config.ts';
 import { type TopicOptionName, topicOptionNames, topicOptions, topicSynonyms } from './topic-options.ts';
 
 /** DescribeConfigsResponse.ConfigSource. */
@@ -71,11 +71,16 @@ export interface DescribeOptions {
   readonly includeDocumentation?: boolean;
 }
 
+interface TopicDescribeOptions extends DescribeOptions {
+  /** Whether every partition has one replica, which changes the default of `flush.messages`. */
+  readonly isUnreplicated?: boolean;
+}
+
 /** Describes a topic. `overrides` are its own values. */
 export function describeTopicConfigs(
   broker: BrokerConfig,
   overrides: ReadonlyMap<string, string>,
-  options: DescribeOptions = {},
+  options: TopicDescribeOptions = {},
 ): ConfigEntry[] {
   const config = resolveTopicConfig(broker, overrides);
   const wanted = wantedNames(options);
@@ -84,6 +89,10 @@ export function describeTopicConfigs(
   );
   return names.map((name) => {
     const option: Option = topicOptions[name];
+    if (name === 'flush.messages' && options.isUnreplicated && flushesSoleReplica(broker, overrides)) {
+      const synonym = { name: 'log.flush.interval.messages', value: '1', source: CONFIG_SOURCE.DEFAULT };
+      return entry(name, option, synonym.value, [synonym], false, options);
+    }
     const value = isSensitive(option) ? null : config.text(name);
     const synonyms = topicSynonymList(broker, overrides, name, value);
     // MirrorMaker does not copy read-only configs.

@@ -49,6 +49,11 @@ export function resolveTopicConfig(broker: BrokerConfig, overrides: ReadonlyMap<
   return { get: get as TopicConfig['get'], text, overrides };
 }
 
+/** Whether `flush.messages` is left to its default, which is 1 for a partition with one replica. */
+export function flushesSoleReplica(broker: BrokerConfig, overrides: ReadonlyMap<string, string>): boolean {
+  return !overrides.has('flush.messages') && !broker.hasExplicitValue('log.flush.interval.messages');
+}
+
 function effectiveValue(
   broker: BrokerConfig,
   overrides: ReadonlyMap<string, string>,

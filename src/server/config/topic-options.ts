@@ -73,7 +73,7 @@ export const topicOptions = {
   ),
   'flush.messages': long(
     { default: LONG_MAX, min: 1 },
-    'Number of records written to a log before an fsync is forced.',
+    'Number of records written to a log before an fsync is forced. If neither this config nor the broker option is set, a partition with one replica uses 1.',
   ),
   'flush.ms': long({ default: LONG_MAX, min: 0 }, 'Maximum time before a record is flushed to disk with fsync.'),
   'follower.replication.throttled.replicas': list(

@@ -30,7 +30,7 @@ import {
 } from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { incrementalAlterConfigs } from './configs.ts';
-import { usableBrokers } from './new-partitions.ts';
+import { possibleReplicas, usableBrokers } from './new-partitions.ts';
 import { countHosts, placeReplicas, type UsableBroker } from './placement.ts';
 import { alterPartitionReassignments } from './reassignments.ts';
 import { withHost } from './replica-hosts.ts';
@@ -62,14 +62,11 @@ export function withInternalSettings(topic: NewTopic, image: MetadataImage, conf
   const configs = [...topic.configs, ...missingFrom(given, settings)];
   if (topic.assignments.length > 0) return { ...topic, configs };
   const { numPartitions, replicationFactor } = topic;
-  const brokers = usableBrokers(image, config);
   return {
     ...topic,
     numPartitions: numPartitions === -1 ? settings.partitions : numPartitions,
     replicationFactor:
-      replicationFactor === -1
-        ? Math.max(1, Math.min(countHosts(brokers), settings.replicationFactor))
-        : replicationFactor,
+      replicationFactor === -1 ? possibleReplicas(image, config, settings.replicationFactor) : replicationFactor,
     configs,
   };
 }

@@ -9,7 +9,7 @@ import { partitionRecord } from '../metadata/image-records.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { type ApiError, apiError } from './api-error.ts';
 import { defaultDirectory, isCordoned } from './log-directories.ts';
-import { placeReplicas, type UsableBroker } from './placement.ts';
+import { countHosts, placeReplicas, type UsableBroker } from './placement.ts';
 import { sharedHostIn, withHost } from './replica-hosts.ts';
 
 /** Replicas of each new partition, in order. */
@@ -36,6 +36,11 @@ export function usableBrokers(image: MetadataImage, config: BrokerConfig): Usabl
   return [...image.brokers.values()].flatMap((broker) =>
     isCordoned(image, broker.id) ? [] : withHost(broker, config),
   );
+}
+
+/** One replica for each usable broker (or host, see replica-hosts.ts), up to `wanted`. */
+export function possibleReplicas(image: MetadataImage, config: BrokerConfig, wanted: number): number {
+  return Math.max(1, Math.min(countHosts(usableBrokers(image, config)), wanted));
 }
 
 /**

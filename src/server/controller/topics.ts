@@ -19,6 +19,7 @@ import { type MetadataRecord, newRecord, RECORDS_PER_STEP } from '../metadata/re
 import { deletionProblem, needsClusterPermission, policyCheck } from '../state/topic-policy.ts';
 import { runAtOnce, type Steps } from '../system/scheduling/steps.ts';
 import { type ApiError, apiError, isApiError } from './api-error.ts';
+import { withDefaultReplication } from './default-replication.ts';
 import { withInternalSettings } from './internal-topics.ts';
 import { checkMirroredTopic } from './mirrors.ts';
 import {
@@ -82,7 +83,7 @@ export function* createTopicsInSteps(
   for (const topic of topics) {
     if (times.get(topic.name)! > 1) continue;
     if (records.length >= RECORDS_PER_STEP || results.length >= MAX_TOPICS_AT_ONCE) yield;
-    const outcome = createTopic(image, topic, policies, granted);
+    const outcome = createTopic(image, withDefaultReplication(topic, image, policies.config), policies, granted);
     if (isApiError(outcome)) {
       results.push({ name: topic.name, topicId: ZERO_UUID, ...outcome, configs: [] });
       continue;
@@ -148,7 +149,8 @@ function createTopic(
   if (nameInMetrics !== undefined) granted.metricNames.set(nameInMetrics, topic.name);
   const topicId = newUuid(random);
   const overrides = new Map(configs.changes.map(({ name, value }) => [name, value ?? '']));
-  const described = describeTopicConfigs(config, overrides).sort((left, right) => (left.name < right.name ? -1 : 1));
+  const described = describeTopicConfigs(config, overrides, { isUnreplicated: assignments[0]!.length === 1 });
+  described.sort((left, right) => (left.name < right.name ? -1 : 1));
   return {
     records: [
       newRecord('topic', { name: topic.name, topicId, coordinatorEpochs: coordinatorEpochsOf(image) }),
@@ -200,7 +202,7 @@ function checkUnreadable(name: string, unreadableTopics: TopicPolicies['unreadab
   );
 }
 
-/** Uses the assignments of the request, or places replicas. -1 stands for the default of the broker. */
+/** Uses the assignments of the request, or places replicas. -1 partitions stands for the default of the broker. */
 function assignReplicas(
   image: MetadataImage,
   topic: NewTopic,
@@ -209,7 +211,7 @@ function assignReplicas(
 ): Assignments | ApiError {
   const { numPartitions, replicationFactor } = topic;
   if (topic.assignments.length > 0) return useAssignments(image, topic, config);
-  if (replicationFactor < -1 || replicationFactor === 0) {
+  if (replicationFactor < 1) {
     return apiError(
       ErrorCode.INVALID_REPLICATION_FACTOR,
       'Replication factor must be larger than 0, or -1 to use the default value.',
@@ -221,11 +223,8 @@ function assignReplicas(
       'Number of partitions must be larger than 0, or -1 to use the default value.',
     );
   }
-  const counts = {
-    partitions: numPartitions === -1 ? config.get('num.partitions') : numPartitions,
-    replicationFactor: replicationFactor === -1 ? config.get('default.replication.factor') : replicationFactor,
-  };
-  return placePartitions(image, counts, config, random);
+  const partitions = numPartitions === -1 ? config.get('num.partitions') : numPartitions;
+  return placePartitions(image, { partitions, replicationFactor }, config, random);
 }
 
 function useAssignments(image: MetadataImage, topic: NewTopic, config: BrokerConfig): Assignments | ApiError {

@@ -260,6 +260,7 @@ function createReplication(
     {
       logs,
       topicLookup: topics,
+      hasTemporaryData: context.hasTemporaryData,
       clock,
       logger,
       config,

@@ -25,7 +25,6 @@ import { JobLedgers } from '../queues/jobs/job-ledgers.ts';
 import { DelayedCopies } from '../queues/maintenance/delayed-copies.ts';
 import { IdleGroups } from '../queues/maintenance/idle-groups.ts';
 import { QueueFindings } from '../queues/maintenance/queue-findings.ts';
-import { SoleReplicaFlush } from '../queues/maintenance/sole-replica-flush.ts';
 import { LostStates } from '../queues/share/lost-states.ts';
 import { SharePartitions } from '../queues/share-partitions.ts';
 import { RegistryEndpoint } from '../registry/validation/registry-endpoint.ts';
@@ -186,7 +185,6 @@ function createQueues(node: NodeContext, core: Core) {
       new LostStates(core),
       new MarkedConfigs(),
       new IdleGroups({ ...core, beginTable: (partition) => beginTable(core.services(), partition) }),
-      new SoleReplicaFlush(node),
       new QueueFindings({ ...core, ledgers }),
       feature,
       ledgers,

@@ -28,12 +28,15 @@ function start(records: MetadataRecord[], config = BROKER_CONFIG) {
   const replicas: Partial<Replicas> = {
     host({ topic, partition }, _state, config, { isNew, isInMissingDirectory }) {
       calls.push(`${isNew ? 'create' : 'host'} ${topic}-${partition}${isInMissingDirectory ? ' offline' : ''}`);
-      configs.set(topic, config);
+      // As in `Replicas`, only a partition that is not hosted yet takes its config from this call.
+      if (!configs.has(`${topic}-${partition}`) || isNew) configs.set(`${topic}-${partition}`, config);
     },
-    configure(topic, config) {
+    configure(topic, configOf) {
       calls.push(`configure ${topic}`);
-      configs.set(topic, config);
+      for (const name of configs.keys())
+        if (name.startsWith(`${topic}-`)) configs.set(name, configOf(Number(name.split('-')[1])));
     },
+    configurePartition: ({ topic, partition }, config) => configs.set(`${topic}-${partition}`, config),
     removePartition: ({ topic, partition }) => calls.push(`remove ${topic}-${partition}`),
     discardLog: ({ topic, partition }) => calls.push(`discard ${topic}-${partition}`),
     deleteTopic: (topic) => calls.push(`delete ${topic}`),
@@ -77,7 +80,7 @@ test('a topic config change applies to its topic, and a broker config change to 
   const other = newRecord('topic', { name: 'u', topicId: OTHER_TOPIC_ID });
   const { apply, configs } = start([TOPIC_RECORD, partitionRecord(0, [1]), other]);
   assert.deepEqual(apply(configRecord('min.insync.replicas', '2')), ['configure t']);
-  assert.equal(configs.get('t')?.minInSyncReplicas, 2);
+  assert.equal(configs.get('t-0')?.minInSyncReplicas, 2);
   const calls = apply(
     configRecord('log.retention.ms', '5', '1', RESOURCE_TYPE.BROKER),
     configRecord('retention.ms', '6'),
@@ -88,28 +91,63 @@ test('a topic config change applies to its topic, and a broker config change to 
 test("the broker's unclean.leader.election.enable sets prefersAvailability, except on mirrored topics", () => {
   const unclean = loadBrokerConfig({ overrides: { 'unclean.leader.election.enable': 'true' } });
   const prefers = (config: typeof unclean, ...records: MetadataRecord[]) =>
-    start([TOPIC_RECORD, partitionRecord(0, [1]), ...records], config).configs.get('t')?.prefersAvailability;
+    start([TOPIC_RECORD, partitionRecord(0, [1]), ...records], config).configs.get('t-0')?.prefersAvailability;
   assert.deepEqual(
     [prefers(BROKER_CONFIG), prefers(unclean), prefers(unclean, configRecord(MIRROR_CONFIG, '{}'))],
     [false, true, false],
   );
 });
 
-test('a dead-letter topic flushes every record while any of its partitions has a single replica', () => {
-  const { apply, configs } = start([TOPIC_RECORD, partitionRecord(0, [1, 2]), partitionRecord(1, [2])]);
-  const flushes = () => configs.get('t')?.log.flushMessages === 1;
-  assert.equal(flushes(), false);
-  apply(configRecord('errors.deadletterqueue.group.enable', 'true'), configRecord('retention.ms', '5'));
-  assert.deepEqual([flushes(), configs.get('t')?.log.retentionMs], [true, 5]);
-  apply(partitionRecord(1, [2, 3]));
-  assert.equal(flushes(), false);
+const NEVER = 2 ** 63;
+
+test('a partition flushes every record while it has a single replica, whatever the other partitions have', () => {
+  const { apply, configs } = start([TOPIC_RECORD, partitionRecord(0, [1]), partitionRecord(1, [2, 1])]);
+  const intervals = () => [...configs.values()].map(({ log }) => log.flushMessages);
+  assert.deepEqual(intervals(), [1, NEVER]);
+  apply(configRecord('flush.ms', '5000'));
+  assert.deepEqual(intervals(), [1, NEVER]);
+  apply(partitionRecord(0, [1, 2]), partitionRecord(1, [1]));
+  assert.deepEqual(intervals(), [NEVER, 1]);
+});
+
+test('during a reassignment, the only original replica and the only target replica flush every record', () => {
+  const interval = (replicas: number[], addingReplicas: number[], removingReplicas: number[] = []) =>
+    start([TOPIC_RECORD, partitionRecord(0, replicas, { addingReplicas, removingReplicas })]).configs.get('t-0')?.log
+      .flushMessages;
+  assert.equal(interval([1, 2, 3], [2, 3]), 1);
+  assert.equal(interval([2, 1], [2], [1]), 1);
+  assert.equal(interval([1, 2], [1], [2]), 1);
+  assert.equal(interval([2, 1, 3], [1, 3]), NEVER);
+  assert.equal(interval([1, 2, 3], [3], [2]), NEVER);
+});
+
+test("an explicit flush interval applies to a single replica, even if it is Kafka's default", () => {
+  const sole = [TOPIC_RECORD, partitionRecord(0, [1])];
+  const interval = (records: MetadataRecord[], config = BROKER_CONFIG) =>
+    start([...sole, ...records], config).configs.get('t-0')?.log.flushMessages;
+  const option = 'log.flush.interval.messages';
+  const optedOut = loadBrokerConfig({ overrides: { [option]: '9223372036854775807' } });
+  const dynamic = BROKER_CONFIG.withDynamic({ perBroker: new Map(), clusterDefault: new Map([[option, '7']]) });
+  assert.equal(interval([configRecord('flush.messages', '9223372036854775807')]), NEVER);
+  assert.deepEqual([interval([], optedOut), interval([], dynamic)], [NEVER, 7]);
+  assert.equal(interval([configRecord('flush.messages', '1')], optedOut), 1);
+});
+
+test('a dead-letter topic with a single replica flushes every record, even if it opts out', () => {
+  const { apply, configs } = start([TOPIC_RECORD, partitionRecord(0, [1]), configRecord('flush.messages', '9')]);
+  const interval = () => configs.get('t-0')?.log.flushMessages;
+  assert.equal(interval(), 9);
+  apply(configRecord('errors.deadletterqueue.group.enable', 'true'));
+  assert.equal(interval(), 1);
+  apply(partitionRecord(0, [1, 3]));
+  assert.equal(interval(), 9);
   assert.doesNotThrow(() => apply(configRecord('errors.deadletterqueue.group.enable', 'true', 'deleted')));
 });
 
 test('__transaction_state has a one-minute minimum compaction lag only while it has a single replica', () => {
   const topic = newRecord('topic', { name: '__transaction_state', topicId: TOPIC_ID });
   const { apply, configs } = start([topic, partitionRecord(0, [1])]);
-  const lagMs = () => configs.get('__transaction_state')?.log.minCompactionLagMs;
+  const lagMs = () => configs.get('__transaction_state-0')?.log.minCompactionLagMs;
   assert.equal(lagMs(), 60_000);
   apply(partitionRecord(0, [1, 2]));
   assert.equal(lagMs(), 0);

@@ -1,10 +1,11 @@
 /** Applies the cluster metadata to this broker's partitions. */
 
+import { getOrCreate } from '../../common/base/collections/maps.ts';
 import type { BrokerId } from '../../common/base/units.ts';
 import { ZERO_UUID } from '../../common/base/uuid.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../common/config-names/system-topics.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { resolveTopicConfig } from '../config/topic-config.ts';
+import { flushesSoleReplica, resolveTopicConfig } from '../config/topic-config.ts';
 import { changedPartitions, type MetadataDelta } from '../metadata/delta.ts';
 import {
   type MetadataImage,
@@ -15,16 +16,15 @@ import {
   topicConfigsOf,
   UNASSIGNED_DIRECTORY,
 } from '../metadata/image.ts';
-import type { TopicPolicy } from '../state/config-policies.ts';
-import { needsCleanElection, topicPolicy } from '../state/topic-policy.ts';
-import type { LogConfig } from '../storage/logs.ts';
+import { needsCleanElection } from '../state/topic-policy.ts';
 import { partitionStateOf } from './partition-state.ts';
 import { replicaConfigOf } from './replica-config.ts';
 import type { PartitionId, ReplicaConfig, Replicas } from './replicas.ts';
 
 /**
  * A single node needs the outcome of a transaction until its markers are on disk, to rewrite those that a power failure loses.
- * That takes about 35 seconds, whereas the transaction log would otherwise be compacted within seconds.
+ * In a topic that opts out of fsync, that takes about 35 seconds, whereas the transaction log would otherwise be
+ * compacted within seconds.
  */
 const KEPT_OUTCOMES_MS = 60_000;
 
@@ -32,6 +32,8 @@ export interface MetadataTarget {
   readonly brokerId: BrokerId;
   /** The current configuration, including dynamic values. */
   config(): BrokerConfig;
+  /** Data that is deleted with this broker need not survive a power failure. */
+  readonly hasTemporaryData?: boolean;
   readonly replicas: Replicas;
 }
 
@@ -40,7 +42,6 @@ export function applyImage(target: MetadataTarget, image: MetadataImage): void {
   for (const topic of image.topics.byName.values()) {
     const host = hostOf(target, image, topic);
     for (const partition of topic.partitions.keys()) host(partition, false);
-    configureForReplicaCount(target, image, topic.name);
   }
   target.replicas.logMissing();
 }
@@ -62,7 +63,6 @@ export function applyDelta(target: MetadataTarget, delta: MetadataDelta, image: 
       }
       host(partition, isNew, before);
     }
-    configureForReplicaCount(target, image, change.topic.name);
   }
   // A broker option can be the default of a topic option, so that it affects all topics.
   const hasBrokerChanges = delta.changedConfigs.some(({ resourceType }) => resourceType === RESOURCE_TYPE.BROKER);
@@ -78,27 +78,28 @@ export function hostPartition(target: MetadataTarget, image: MetadataImage, id: 
   if (topic !== undefined) hostOf(target, image, topic)(id.partition, true);
 }
 
-function configureForReplicaCount(target: MetadataTarget, image: MetadataImage, topic: string): void {
-  if (dependsOnReplicaCount(topic, topicPolicy(topic, topicConfigsOf(image, topic)))) configure(target, image, topic);
-}
-
 function configure(target: MetadataTarget, image: MetadataImage, topic: string): void {
-  target.replicas.configure(topic, configOf(target, image, topic));
+  const partitions = image.topics.byName.get(topic)?.partitions;
+  if (partitions === undefined) return;
+  const configOf = configsOf(target, image, topic);
+  target.replicas.configure(topic, (partition) => configOf(partitions[partition]!));
 }
 
-/** Returns a function that hosts a partition of the topic if it has a replica here. All share one configuration. */
+/** Returns a function that hosts a partition of the topic if it has a replica here. */
 function hostOf(
   target: MetadataTarget,
   image: MetadataImage,
   topic: TopicImage,
 ): (partition: number, isNew: boolean, before?: PartitionImage) => void {
-  let config: ReplicaConfig | undefined;
+  const configOf = configsOf(target, image, topic.name);
   return (partition, isNew, before) => {
     const state = topic.partitions[partition]!;
     if (!state.replicas.includes(target.brokerId)) return;
-    config ??= configOf(target, image, topic.name);
+    const config = configOf(state);
     const id = { topic: topic.name, partition, topicId: topic.id };
     if (config.log.compactPolicy && mayBeGivenBack(state, before, target.brokerId)) target.replicas.discardLog(id);
+    if (before !== undefined && isSoleReplica(before, target.brokerId) !== isSoleReplica(state, target.brokerId))
+      target.replicas.configurePartition(id, config);
     target.replicas.host(id, partitionStateOf(state), config, {
       isNew,
       isInMissingDirectory: !isNew && isInMissingDirectory(image, state, target.brokerId),
@@ -134,21 +135,38 @@ function isInMissingDirectory(
   return image.brokers.get(brokerId)?.logDirs.includes(directory) === false;
 }
 
-function configOf(target: MetadataTarget, image: MetadataImage, topic: string): ReplicaConfig {
-  const own = topicConfigsOf(image, topic);
-  const resolved = resolveTopicConfig(target.config(), own);
+/** Returns the configuration for each partition of a topic. It is resolved at most once for sole replicas, and once for the others. */
+function configsOf(
+  target: MetadataTarget,
+  image: MetadataImage,
+  topic: string,
+): (partition: PartitionImage) => ReplicaConfig {
+  const resolved = new Map<boolean, ReplicaConfig>();
+  return (partition) => {
+    const isSole = isSoleReplica(partition, target.brokerId);
+    return getOrCreate(resolved, isSole, () => resolveConfig(target, image, topic, isSole));
+  };
+}
+
+/**
+ * During a reassignment, this is true of the only original replica, because the new ones may have no records yet. It is
+ * also true of the only target replica, which must have its records on disk before the others are deleted.
+ */
+function isSoleReplica({ replicas, addingReplicas, removingReplicas }: PartitionImage, brokerId: BrokerId): boolean {
+  const isAloneWithout = (others: readonly BrokerId[]): boolean =>
+    replicas.length - others.length === 1 && !others.includes(brokerId);
+  return isAloneWithout(addingReplicas) || isAloneWithout(removingReplicas);
+}
+
+function resolveConfig(target: MetadataTarget, image: MetadataImage, topic: string, isSole: boolean): ReplicaConfig {
+  const [broker, own] = [target.config(), topicConfigsOf(image, topic)];
+  const resolved = resolveTopicConfig(broker, own);
   const prefersAvailability = resolved.get('unclean.leader.election.enable') && !needsCleanElection(topic, own);
   const config = { ...replicaConfigOf(topic, resolved), prefersAvailability };
-  if (!dependsOnReplicaCount(topic, config.log.policy)) return config;
-  const isSole = image.topics.byName.get(topic)?.partitions.some(({ replicas }) => replicas.length === 1);
-  return isSole ? { ...config, log: forSoleReplica(topic, config.log) } : config;
-}
-
-function dependsOnReplicaCount(topic: string, policy: TopicPolicy): boolean {
-  return policy.flushesSoleReplica === true || topic === TRANSACTION_STATE_TOPIC;
-}
-
-function forSoleReplica(topic: string, log: LogConfig): LogConfig {
-  if (topic !== TRANSACTION_STATE_TOPIC) return { ...log, flushMessages: 1 };
-  return { ...log, minCompactionLagMs: Math.max(log.minCompactionLagMs, KEPT_OUTCOMES_MS) };
+  if (!isSole) return config;
+  const log = { ...config.log };
+  const flushesByDefault = flushesSoleReplica(broker, own) && !target.hasTemporaryData;
+  if (flushesByDefault || log.policy.flushesSoleReplica) log.flushMessages = 1;
+  if (topic === TRANSACTION_STATE_TOPIC) log.minCompactionLagMs = Math.max(log.minCompactionLagMs, KEPT_OUTCOMES_MS);
+  return { ...config, log };
 }

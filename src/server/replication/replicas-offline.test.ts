@@ -30,7 +30,7 @@ describe('a log that cannot be created', () => {
     assert.deepEqual([replicas.count, replicas.hasUnopened], [2, false]);
     assert.match(String(logged(/Partition is offline/)[0]?.['reason']), /t-0 cannot be created/);
     assert.equal(replicas.retryOffline(), false);
-    replicas.configure('t', { ...CONFIG, minInSyncReplicas: 2 });
+    replicas.configure('t', () => ({ ...CONFIG, minInSyncReplicas: 2 }));
     disk.fault = undefined;
     assert.equal(replicas.retryOffline(), true);
     assert.deepEqual(

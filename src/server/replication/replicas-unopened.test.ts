@@ -29,7 +29,7 @@ describe('a partition whose log is unopened', () => {
     const unopened = replicas.findUnopened('t', 0)!;
     assert.equal(replicas.findIdleLeader('t', 0), unopened);
     assert.equal(unopened.summary?.endOffset, 2);
-    replicas.configure('t', { ...CONFIG, log: { ...CONFIG.log, retentionMs: 5 } });
+    replicas.configure('t', () => ({ ...CONFIG, log: { ...CONFIG.log, retentionMs: 5 } }));
     host(0, { ...SOLE, leader: -1 });
     await run(clock);
     assert.deepEqual([replicas.count, replicas.hasUnopened, events], [1, true, []]);
@@ -47,7 +47,7 @@ describe('a partition whose log is unopened', () => {
     'it gets a second replica': ({ host }) => host(0, LEADER),
     'it recovers from an unclean election': ({ host }) => host(0, { ...SOLE, isRecovering: true }),
     'its topic becomes compacted': ({ replicas }) =>
-      replicas.configure('t', { ...CONFIG, log: { ...CONFIG.log, compactPolicy: true } }),
+      replicas.configure('t', () => ({ ...CONFIG, log: { ...CONFIG.log, compactPolicy: true } })),
   })) {
     it(`is opened when ${change}`, async () => {
       const broker = await restart();
@@ -71,7 +71,7 @@ describe('a partition whose log is unopened', () => {
     const { replicas, clock, host } = await restart();
     const seen: number[] = [];
     replicas.addListener({ onPartitionChanged: ({ commits }) => seen.push(commits.minInSyncReplicas) });
-    replicas.configure('t', { ...CONFIG, minInSyncReplicas: 2 });
+    replicas.configure('t', () => ({ ...CONFIG, minInSyncReplicas: 2 }));
     host(0, LEADER);
     await run(clock);
     assert.deepEqual(seen, [1, 2]);
@@ -100,7 +100,7 @@ describe('a partition whose log is unopened', () => {
     assert.equal(replicas.hasUnopened, false);
     create(0);
     assert.equal(replicas.findUnopened('t', 0)?.isIdle, false);
-    replicas.configure('t', { ...CONFIG, minInSyncReplicas: 2 });
+    replicas.configure('t', () => ({ ...CONFIG, minInSyncReplicas: 2 }));
     await run(clock);
     const { log, commits } = replicas.findOpen('t', 0)!;
     assert.deepEqual([log.endOffset, commits.minInSyncReplicas, events, opened], [0, 2, ['changed 0'], [true]]);

@@ -23,7 +23,7 @@ describe('a newly assigned partition', () => {
     assert.equal(replicas.hasUnopened, false);
     assign(0);
     host(0, FOLLOWER);
-    replicas.configure('t', { ...CONFIG, minInSyncReplicas: 2 });
+    replicas.configure('t', () => ({ ...CONFIG, minInSyncReplicas: 2 }));
     assert.deepEqual([replicas.count, replicas.hasUnopened, replicas.isUncreated('t', 0)], [1, true, true]);
     assert.deepEqual([replicas.findOpen('t', 0), logs.get(idOf(0)), events], [undefined, undefined, []]);
     updateLogs();
@@ -124,9 +124,9 @@ describe('a hosted partition', () => {
     events.length = 0;
     partition.reader.onNextChange(() => events.push('woken'));
     const config = { ...CONFIG, minInSyncReplicas: 2, log: { ...CONFIG.log, retentionMs: 5 } };
-    replicas.configure('other', config);
+    replicas.configure('other', () => config);
     assert.deepEqual(events, []);
-    replicas.configure('t', config);
+    replicas.configure('t', () => config);
     assert.deepEqual([partition.commits.minInSyncReplicas, partition.log.config.retentionMs], [2, 5]);
     assert.deepEqual(events, ['woken', 'changed 0']);
   });
@@ -143,7 +143,7 @@ describe('a hosted partition', () => {
     const partitions = [0, 1, 2].map((partition) => create(partition, LEADER, config));
     const throttles = () => partitions.map(({ throttle }) => `${throttle.leader}, ${throttle.follower}`);
     assert.deepEqual(throttles(), ['leader rate, undefined', 'undefined, follower rate', 'undefined, move rate']);
-    replicas.configure('t', CONFIG);
+    replicas.configure('t', () => CONFIG);
     assert.deepEqual(throttles(), ['undefined, undefined', 'undefined, undefined', 'undefined, move rate']);
   });
 

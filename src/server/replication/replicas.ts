@@ -544,8 +544,13 @@ export class Replicas implements ServedPartitions {
   }
 
   /** Applies a new configuration to all partitions of a topic. */
-  configure(topic: string, config: ReplicaConfig): void {
-    for (const hosted of this.#topics.get(topic)?.values() ?? []) this.#configure(hosted, config);
+  configure(topic: string, configOf: (partition: number) => ReplicaConfig): void {
+    for (const [partition, hosted] of this.#topics.get(topic) ?? []) this.#configure(hosted, configOf(partition));
+  }
+
+  configurePartition({ topic, partition }: TopicPartition, config: ReplicaConfig): void {
+    const hosted = this.#topics.get(topic)?.get(partition);
+    if (hosted !== undefined) this.#configure(hosted, config);
   }
 
   #configure(hosted: HostedPartition, config: ReplicaConfig): void {
@@ -554,7 +559,11 @@ export class Replicas implements ServedPartitions {
       if (hosted instanceof UnopenedPartition) this.#updateUnopened(hosted);
       return;
     }
-    hosted.log.setConfig(config.log);
+    const { log } = hosted;
+    const beginsToFlush = config.log.flushMessages === 1 && log.config.flushMessages !== 1;
+    log.setConfig(config.log);
+    // The earlier records may just have lost their other copies. A log reports its own flush failure.
+    if (beginsToFlush && log.recoveryPoint < log.endOffset) log.flush().catch(() => undefined);
     hosted.throttle = this.#throttleOf(hosted, config);
     hosted.commits.setMinInSyncReplicas(config.minInSyncReplicas);
     hosted.reader.noteChange();

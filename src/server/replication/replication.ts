@@ -33,6 +33,8 @@ export interface ReplicationDependencies {
   readonly logger: Logger;
   /** The current configuration, including dynamic values. */
   readonly config: () => BrokerConfig;
+  /** See `MetadataTarget`. */
+  readonly hasTemporaryData?: boolean;
   /** The image that was last passed to `hostAll` or `follow`. */
   readonly image: () => MetadataImage;
   /** The epoch of this broker's registration. */
@@ -252,7 +254,8 @@ export class Replication {
   }
 
   #metadataTarget(): MetadataTarget {
-    return { brokerId: this.brokerId, config: this.#dependencies.config, replicas: this.replicas };
+    const { config, hasTemporaryData = false } = this.#dependencies;
+    return { brokerId: this.brokerId, config, hasTemporaryData, replicas: this.replicas };
   }
 
   /** Applies the metadata at broker startup. */

@@ -26,7 +26,7 @@ export interface TopicPolicy {
   readonly cleanup?: 'compaction' | 'owner';
   /** Appends are accepted even on a full disk, because no tiered segment can be deleted locally without them. */
   readonly usesDiskReserve?: boolean;
-  /** With a single replica, records are fsynced before they are acknowledged. */
+  /** With a single replica, records are fsynced before they are acknowledged, even if `flush.messages` opts out. */
   readonly flushesSoleReplica?: boolean;
   /** Why no partitions can be added. */
   readonly fixedPartitions?: string;

@@ -76,7 +76,8 @@ async function start(id: number, config: Readonly<Record<string, string>>): Prom
   brokers.push(
     await startTestBroker({
       dataDirectory: directories.join(','),
-      config: { ...SHORT_INTERVALS, 'node.id': String(id), ...config },
+      // The default replication factor is read only if it is set.
+      config: { ...SHORT_INTERVALS, 'default.replication.factor': '1', 'node.id': String(id), ...config },
       openObjectStore: () => bucket.open(),
       onRead: (name, value) => {
         const values = reads.get(name) ?? new Set();

@@ -163,7 +163,7 @@ describe('queue definition', { concurrency: true, timeout: 60_000 }, () => {
   it('flushes single-replica queues and dead-letter topics', async () => {
     await admin.createQueue('durable');
     const { offset } = await client.queue('durable').add(1);
-    await eventually(async () => assert.ok(logOf('durable').recoveryPoint > offset));
+    assert.ok(logOf('durable').recoveryPoint > offset);
     await client.producer().send({ topic: 'dlq.durable', value: 'letter' });
     assert.equal(logOf('dlq.durable').recoveryPoint, 1);
   });

@@ -3,6 +3,7 @@
 import { OUTAGE_GRACE_MS } from '../../../src/client/base/health.ts';
 import type { Admin } from '../../../src/client/public/admin/admin.ts';
 import type { Client } from '../../../src/client/public/client.ts';
+import { NO_FSYNC } from '../../../src/server/config/no-fsync.ts';
 import { PLAIN_LAYOUT } from '../../harness/cluster/layouts.ts';
 import { ClusterWorld } from '../cluster-world.ts';
 import { Application, type Member, type Sender } from './application.ts';
@@ -28,6 +29,7 @@ import type { ResponseFault } from './response-faults.ts';
 
 /** Kafka's timeouts, and as little as possible of what only the brokers' own simulation needs. */
 const BROKER_CONFIG = {
+  ...NO_FSYNC,
   'offsets.topic.num.partitions': '1',
   'offsets.topic.replication.factor': '1',
   'transaction.state.log.num.partitions': '1',

@@ -94,7 +94,7 @@ export const logOptions = {
   ),
   'log.flush.interval.messages': long(
     { default: LONG_MAX, min: 1, mode: CLUSTER_WIDE },
-    'Number of records written to a log before an fsync is forced. If set to 1, writes are acknowledged only after fsync.',
+    'Number of records written to a log before an fsync is forced. If set to 1, writes are acknowledged only after fsync. If this option is not set, a partition with one replica uses 1.',
   ),
   'log.flush.interval.ms': long(
     { default: null, mode: CLUSTER_WIDE, fallbacks: [{ option: 'log.flush.scheduler.interval.ms', times: 1 }] },

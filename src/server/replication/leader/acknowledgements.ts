@@ -43,7 +43,7 @@ export class Acknowledgements implements Expiring {
    */
   add(partition: ServedPartition, { lastOffset, durable }: Appended, result: AppendResult): void {
     // Even with acks=0, because the connection's next request must see the records.
-    if (durable !== undefined) this.#waitForFlush(durable, result);
+    if (durable !== undefined) this.#waitForFlush(partition, durable, result);
     const needsReplicas = this.#requiredAcks === ALL_REPLICAS;
     const outcome = needsReplicas
       ? partition.commits.commitOutcome(lastOffset + 1)
@@ -58,9 +58,14 @@ export class Acknowledgements implements Expiring {
     else partition.commits.awaitWrite(this.#lastWait);
   }
 
-  #waitForFlush(durable: Promise<void>, result: AppendResult): void {
+  #waitForFlush(partition: ServedPartition, durable: Promise<void>, result: AppendResult): void {
     this.#pendingCount++;
-    void durable.catch(() => this.report(result, ErrorCode.KAFKA_STORAGE_ERROR)).then(() => this.finishOne());
+    const fail = (): void => {
+      // Deleting or reassigning a partition closes its log, which is no fault of the disk.
+      const hasLeft = partition.commits.commitOutcome(0) === ErrorCode.NOT_LEADER_OR_FOLLOWER;
+      this.report(result, hasLeft ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.KAFKA_STORAGE_ERROR);
+    };
+    void durable.catch(fail).then(() => this.finishOne());
   }
 
   /** Call once, unless `isSettled`. As in Kafka, only the wait for replicas times out. */

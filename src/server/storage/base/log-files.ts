@@ -50,6 +50,11 @@ export function offsetOfFileName(name: string, suffix: string): Offset | undefin
   return Number.isSafeInteger(offset) ? offset : undefined;
 }
 
+/** Whether this entry of a log directory holds the data of another broker, as with `sluice start --container --brokers N`. */
+export function isNestedBrokerDirectory(name: string): boolean {
+  return /^-\d+$/.test(name);
+}
+
 export type DirectoryKind = 'live' | 'deleted' | 'stray' | 'future';
 
 /** Parses the name of a directory in a log directory. Undefined if it is not a partition's. */

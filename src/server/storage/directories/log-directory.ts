@@ -28,6 +28,7 @@ import {
   CACHE_DIRECTORY,
   CLEANER_FILE,
   HIGH_WATERMARK_FILE,
+  isNestedBrokerDirectory,
   parsePartitionDirectory,
   RECOVERY_POINT_FILE,
   START_OFFSET_FILE,
@@ -299,7 +300,7 @@ export class LogDirectory {
     const futures: { name: string; id: string; partition: TopicPartition }[] = [];
     for (const entry of this.#fileSystem.list(this.path)) {
       if (!entry.directory) continue;
-      if (entry.name === CACHE_DIRECTORY) continue;
+      if (entry.name === CACHE_DIRECTORY || isNestedBrokerDirectory(entry.name)) continue;
       const parsed = parsePartitionDirectory(entry.name);
       if (parsed?.kind === 'live') live.push({ name: entry.name, partition: parsed.partition });
       else if (parsed?.kind === 'deleted') deleted.push({ name: entry.name, id: parsed.id });

@@ -14,6 +14,7 @@ import { lacksKafkaFiles } from '../base/foreign-folders.ts';
 import {
   CACHE_DIRECTORY,
   HIGH_WATERMARK_FILE,
+  isNestedBrokerDirectory,
   LOG_SUFFIX,
   parsePartitionDirectory,
   RECOVERY_POINT_FILE,
@@ -115,7 +116,7 @@ function partitionsIn(
 ): string[] {
   const paths: string[] = [];
   for (const { name, directory: isDirectory } of fileSystem.list(directory)) {
-    if (!isDirectory || name === CACHE_DIRECTORY) continue;
+    if (!isDirectory || name === CACHE_DIRECTORY || isNestedBrokerDirectory(name)) continue;
     const path = `${directory}/${name}`;
     const named = parsePartitionDirectory(name)?.kind;
     const isListed = [...checkpoints.values()].some((offsets) => offsets.has(name)) || name.startsWith(METADATA_TOPIC);

@@ -11,7 +11,7 @@ import { startBrokers } from '../commands/start/start-brokers.ts';
 import { reachable } from '../commands/wait/check-local-node.ts';
 import { invalidArgument, portNumber } from '../input/arguments.ts';
 import { printLine, printMessage } from '../output/output.ts';
-import { choice, Flags, usageError } from './flags.ts';
+import { choice, Flags } from './flags.ts';
 import { CONTAINER_START } from './launchers.ts';
 import { containerPath, saveVariables } from './saved-variables.ts';
 
@@ -41,10 +41,6 @@ export async function redpanda(args: readonly string[]): Promise<void> {
   choice('redpanda', command, ['start']);
   const flags = new Flags(rest, FLAGS);
   choice('--mode', flags.get('mode') ?? 'dev-container', ['dev-container']);
-  if (rest.some((arg) => /^--unsafe-bypass-fsync=false$/i.test(arg)))
-    throw usageError(
-      '--unsafe-bypass-fsync=false: to fsync each write, set KAFKA_LOG_FLUSH_INTERVAL_MESSAGES=1 instead',
-    );
   const level = (flags.get('default-log-level') ?? 'info').replace('trace', 'debug');
   const logLevel = choice('--default-log-level', level, ['debug', 'info', 'warn', 'error']);
   const foreign = FOREIGN_FILES.find((path) => disk.exists(containerPath(path)));

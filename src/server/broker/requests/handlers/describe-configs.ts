@@ -57,9 +57,10 @@ function describe({ resourceType, resourceName }: Resource, options: Options, se
     case RESOURCE_TYPE.TOPIC: {
       const problem = topicNameProblem(resourceName);
       if (problem !== undefined) return failure(ErrorCode.INVALID_TOPIC_EXCEPTION, problem);
-      if (!image.topics.byName.has(resourceName))
-        return failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'the topic does not exist');
-      const entries = describeTopicConfigs(config, own, options);
+      const topic = image.topics.byName.get(resourceName);
+      if (topic === undefined) return failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'the topic does not exist');
+      const isUnreplicated = topic.partitions.every(({ replicas }) => replicas.length === 1);
+      const entries = describeTopicConfigs(config, own, { ...options, isUnreplicated });
       return success(options.assumesDelays ? withAssumedDelays(entries, own) : entries);
     }
     case RESOURCE_TYPE.BROKER:

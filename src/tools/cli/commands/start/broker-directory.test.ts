@@ -4,9 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { loadBrokerConfig } from '../../../../server/config/load-broker-config.ts';
 import { makeTemporaryDirectory } from '../../../../server/system/files/temporary-directory.ts';
-import { brokerDirectory } from './broker-directory.ts';
+import { brokerDirectory, placeBrokerDirectory } from './broker-directory.ts';
 import { brokersOfHost } from './brokers-of-host.ts';
-import { checkVolumes } from './run-cluster.ts';
 
 test('brokerDirectory ignores trailing slashes, and keeps using a nested directory from an earlier release', (context) => {
   const data = join(makeTemporaryDirectory('broker-directory'), 'data');
@@ -32,11 +31,10 @@ test('deriving directories for additional brokers fails if log.dirs or metadata.
   }
 });
 
-test('in a container, additional broker directories outside the mounted volume cause a warning instead of an error', {
+test('in a container, an additional broker gets a directory inside the mounted volume', {
   skip: process.platform === 'win32',
 }, () => {
-  const warnings: string[] = [];
-  checkVolumes(['/dev'], 1, 2, { container: true }, (line) => warnings.push(line));
-  assert.match(warnings.join(), /mount a volume at \/dev-2/);
-  assert.throws(() => checkVolumes(['/dev'], 1, 2, {}), /a volume is mounted at/);
+  assert.equal(placeBrokerDirectory('/dev', 2, { container: true }), '/dev/-2');
+  assert.equal(placeBrokerDirectory('/dev/data', 2, { container: true }), '/dev/data-2');
+  assert.throws(() => placeBrokerDirectory('/dev', 2), /a volume is mounted at/);
 });

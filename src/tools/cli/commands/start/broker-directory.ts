@@ -1,6 +1,6 @@
 /**
  * The data directory of an additional broker in `sluice start --brokers`, which is a sibling of the first broker's
- * directory.
+ * directory, or in a container possibly a subdirectory of it.
  */
 import { basename, join, resolve } from 'node:path';
 import { SluiceError } from '../../../../common/base/errors.ts';
@@ -11,7 +11,7 @@ import { isVolumeRoot } from '../../../../server/system/files/volume-root.ts';
 export function brokerDirectory(first: string, brokerId: BrokerId): string {
   const named = ['.', '..'].includes(basename(first)) ? resolve(first) : first.replace(/(?<=.)[\\/]+$/, '');
   const beside = `${named}-${brokerId}`;
-  // Earlier releases stored the data in these locations when the first directory was `data/` or `.`.
+  // Containers use the first of these. Earlier releases used them when the first directory was `data/` or `.`.
   const inside = [`-${brokerId}`, `.-${brokerId}`].map((name) => join(first, name));
   const found = [beside, ...inside].filter((path) => disk.exists(join(path, 'meta.properties')));
   if (found.length < 2) return found[0] ?? beside;
@@ -24,14 +24,19 @@ export function brokerDirectory(first: string, brokerId: BrokerId): string {
   );
 }
 
-/** Rejects creating a broker's directory outside the first broker's volume. */
-export function checkSameVolume(first: string, brokerId: BrokerId): void {
-  if (!wouldLeaveVolume(first, brokerId)) return;
+/**
+ * Like `brokerDirectory`, but never chooses a new directory outside the first broker's volume. The image always declares a
+ * volume at its data directory, so a container gets a subdirectory instead of an error.
+ */
+export function placeBrokerDirectory(
+  first: string,
+  brokerId: BrokerId,
+  { container = false }: { readonly container?: boolean } = {},
+): string {
+  const directory = brokerDirectory(first, brokerId);
+  if (!isVolumeRoot(first) || disk.exists(directory)) return directory;
+  if (container) return join(first, `-${brokerId}`);
   throw new SluiceError('INVALID_CONFIG', `--brokers: a volume is mounted at ${first}`, {
-    remedy: `Use a subdirectory, such as ${join(first, 'data')}, because the other brokers store their data next to that directory. Alternatively, create ${brokerDirectory(first, brokerId)}.`,
+    remedy: `Use a subdirectory, such as ${join(first, 'data')}, because the other brokers store their data next to that directory. Alternatively, create ${directory}.`,
   });
-}
-
-export function wouldLeaveVolume(first: string, brokerId: BrokerId): boolean {
-  return isVolumeRoot(first) && !disk.exists(brokerDirectory(first, brokerId));
 }

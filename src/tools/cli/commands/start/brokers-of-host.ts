@@ -14,7 +14,7 @@ import { controllerChoice, usesZooKeeper } from '../../../../server/config/contr
 import { advertisedListeners, parseListeners } from '../../../../server/config/listeners.ts';
 import { nodeDirectories } from '../../../../server/node/identity/node-directories.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
-import { brokerDirectory, checkSameVolume } from './broker-directory.ts';
+import { brokerDirectory, placeBrokerDirectory } from './broker-directory.ts';
 import {
   controllerAddress,
   httpListenerOptions,
@@ -44,7 +44,7 @@ export function brokersOfHost(config: BrokerConfig, cores: number): BrokerOfHost
     return index < cores || dataDirectories.some((directory) => disk.exists(directory));
   });
   for (const { brokerId } of all.slice(1, last + 1)) {
-    for (const directory of nodeDirectories(config)) checkSameVolume(directory, brokerId);
+    for (const directory of nodeDirectories(config)) placeBrokerDirectory(directory, brokerId);
   }
   return all.slice(0, last + 1);
 }

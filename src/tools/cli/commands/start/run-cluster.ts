@@ -4,10 +4,12 @@
  */
 
 import { systemClock } from '../../../../common/base/clock.ts';
+import type { BrokerId } from '../../../../common/base/units.ts';
 import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
+import { controllerChoice } from '../../../../server/config/controller-quorum.ts';
 import { shareMemory } from '../../../../server/system/process/memory-limits.ts';
 import { printMessage } from '../../output/output.ts';
-import { brokerDirectory, checkSameVolume, wouldLeaveVolume } from './broker-directory.ts';
+import { placeBrokerDirectory } from './broker-directory.ts';
 import { type BrokerProcess, STOP_MESSAGE, startBrokerProcess, startCommand } from './broker-process.ts';
 import {
   clientAddresses,
@@ -39,7 +41,12 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   const config = loadConfiguration({ ...options, set });
   const [dataDirectory = ''] = config.get('log.dirs') ?? config.get('log.dir');
   const metadataDirectory = config.get('metadata.log.dir');
-  checkVolumes([dataDirectory, metadataDirectory ?? dataDirectory], config.get('node.id'), count, options);
+  const directoryOf = (first: string, brokerId: BrokerId): string => placeBrokerDirectory(first, brokerId, options);
+  // An unusable directory must be rejected before the first broker starts.
+  for (let index = 1; index < count; index++) {
+    for (const each of [dataDirectory, metadataDirectory ?? dataDirectory])
+      directoryOf(each, config.get('node.id') + index);
+  }
   const first = await runBroker({ ...options, set }, stopChildren);
   const controller = controllerAddress(config, first.broker.advertised);
   const distance = portDistance(config, count);
@@ -48,8 +55,8 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
     const overrides = [
       `node.id=${brokerId}`,
       ...listenerOptions(config, index * distance),
-      `log.dirs=${brokerDirectory(dataDirectory, brokerId)}`,
-      ...(metadataDirectory === null ? [] : [`metadata.log.dir=${brokerDirectory(metadataDirectory, brokerId)}`]),
+      `log.dirs=${directoryOf(dataDirectory, brokerId)}`,
+      ...(metadataDirectory === null ? [] : [`metadata.log.dir=${directoryOf(metadataDirectory, brokerId)}`]),
       'process.roles=broker',
       `controller.quorum.voters=${first.broker.brokerId}@${controller}`,
       ...httpListenerOptions(config, index),
@@ -73,34 +80,11 @@ export async function runCluster(count: number, options: RunBrokerOptions): Prom
   isRunning = true;
   const addresses = [first.addresses, ...others].join(',');
   const readyMs = processAgeMs();
-  const dataDirectories = [dataDirectory, ...children.map(({ brokerId }) => brokerDirectory(dataDirectory, brokerId))];
-  const data = `data in ${dataDirectory} and ${dataDirectory}-N`;
+  const dataDirectories = [dataDirectory, ...children.map(({ brokerId }) => directoryOf(dataDirectory, brokerId))];
+  const data = `data in ${dataDirectory} and ${dataDirectories[1]!.replace(/\d+$/, 'N')}`;
   const warning = `Broker ${first.broker.brokerId} is the only controller: if it stops, the cluster stops.`;
   const readyLine = `${count} brokers are ready after ${readyMs} ms: clients connect to ${clientAddresses(config, addresses)}${registryNote(first)} (${data}). ${warning}`;
   return { ...first, addresses, readyLine, readyMs, dataDirectories };
-}
-
-/**
- * The image always declares a volume at its data directory, even if none is mounted, so a container gets only a
- * warning.
- */
-export function checkVolumes(
-  directories: readonly string[],
-  firstId: number,
-  count: number,
-  { container }: Pick<RunBrokerOptions, 'container'>,
-  warn: (message: string) => void = printMessage,
-): void {
-  for (const directory of new Set(directories)) {
-    for (let brokerId = firstId + 1; brokerId < firstId + count; brokerId++) {
-      if (container !== true) checkSameVolume(directory, brokerId);
-      else if (wouldLeaveVolume(directory, brokerId)) {
-        warn(
-          `warning: broker ${brokerId} stores its data outside the volume, so the data is lost when the container is removed. To keep it, mount a volume at ${brokerDirectory(directory, brokerId)}.`,
-        );
-      }
-    }
-  }
 }
 
 /**
@@ -113,10 +97,20 @@ export function replicationDefaults(count: number, config: BrokerConfig): string
     'default.replication.factor': replicas,
     'offsets.topic.replication.factor': replicas,
     'min.insync.replicas': replicas === REPLICATION_FACTOR ? 2 : 1,
+    // Replicas on one machine lose power together.
+    ...(!namesOtherControllers(config) && { 'log.flush.interval.messages': 1 }),
   };
   return Object.entries(defaults).flatMap(([name, value]) =>
     config.hasExplicitValue(name) ? [] : [`${name}=${value}`],
   );
+}
+
+/** Whether these brokers join a cluster that has nodes of its own, which are taken to be on other machines. */
+function namesOtherControllers(config: BrokerConfig): boolean {
+  const result = controllerChoice(config);
+  if (!result.ok || result.choice.kind === 'self') return false;
+  const { choice } = result;
+  return choice.kind === 'other' || !choice.isController || choice.voters.length + choice.servers.length > 1;
 }
 
 async function stopChild({ process: child, ended }: BrokerProcess): Promise<void> {
