@@ -56,7 +56,7 @@ async function openDecoding(options: ConsumeOptions): Promise<Decoding | undefin
   return (await import('./decoding.ts')).Decoding.open(options, output);
 }
 
-/** Output to JSON, pipes and files is not decoded by default, because programs rely on getting the stored bytes. */
+/** JSON, pipes and files get the stored bytes by default, so that their content does not depend on a reachable registry. */
 export function decodedOutput(options: ConsumeOptions, isTerminal: boolean): DecodedOutput {
   const { decode, registry, schemaFile, keySchemaFile } = options;
   if (decode === false) return 'off';
