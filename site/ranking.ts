@@ -72,6 +72,6 @@ function processTerm(term: string): string {
 function boostDocument(id: string): number {
   if (id.startsWith('/docs/reference/faq.')) return 1.25;
   if (/^\/api\/(?!.*kafkajs)/.test(id)) return 0.4;
-  if (!/^\/(docs\/(guides|runbooks|reference)\/|#)/.test(id) || id.includes('/upgrading-old-versions.')) return 0.3;
+  if (!/^\/(docs\/(guides|runbooks|reference)\/|#)/.test(id)) return 0.3;
   return /#row-|\/(cli|configuration|registry-api|[\w-]+-reference)\.html/.test(id) ? 0.6 : 1;
 }
