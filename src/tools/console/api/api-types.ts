@@ -452,7 +452,7 @@ export interface ImportResult {
 }
 
 // GET /api/topics/NAME/export?format=jsonl|csv has the other parameters of RecordsQuery and responds with a file. With
-// `decode=1`, keys and values that have a schema are JSON.
+// `decode=1`, keys and values that have a schema are JSON. It reads only committed records, unless `aborted=show` is given.
 
 // Schemas
 
