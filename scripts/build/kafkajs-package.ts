@@ -42,6 +42,18 @@ const LOAD_TRACED_CLASS = `function loadKafka() {
   }
 }`;
 
+/**
+ * As with KafkaJS, a spy on the default import must affect the named imports, and the reverse, so a copy would not do. The proxy
+ * hides its own name, because programs unwrap `default` in a loop or serialize the exports.
+ */
+const DEFINE_DEFAULT_EXPORT = `const isVisible = (name) => name !== 'default' && name !== '__esModule';
+exports.default = new Proxy(exports, {
+  get: (target, name) => (isVisible(name) ? target[name] : undefined),
+  has: (target, name) => isVisible(name) && name in target,
+  ownKeys: (target) => Reflect.ownKeys(target).filter(isVisible),
+  getOwnPropertyDescriptor: (target, name) => (isVisible(name) ? Reflect.getOwnPropertyDescriptor(target, name) : undefined),
+});`;
+
 /** An ambient declaration takes precedence over the package's own, in every file of a program that references it. */
 const USE_EXACT_TYPES = `declare module 'kafkajs' {
   export * from 'kafkajs/types/exact.js';
@@ -84,11 +96,11 @@ function writeEntry(directory: string): void {
     "'use strict';",
     `const bundled = require('./${BUNDLE}');`,
     LOAD_TRACED_CLASS,
-    "Object.defineProperties(exports, { __esModule: { value: true }, [Symbol.toStringTag]: { value: 'Module' } });",
+    // A proxy can hide only a configurable property.
+    "Object.defineProperties(exports, { __esModule: { value: true, configurable: true }, [Symbol.toStringTag]: { value: 'Module' } });",
     'exports.Kafka = loadKafka();',
     ...names.map((name) => `exports.${name} = bundled.${name};`),
-    // As with KafkaJS, a spy on the default import also affects the named imports.
-    'exports.default = exports;',
+    DEFINE_DEFAULT_EXPORT,
   ];
   write(join(directory, ENTRY), `${lines.join('\n')}\n`);
 }

@@ -59,7 +59,13 @@ const MOCKS: Readonly<Record<string, { readonly factory?: string; readonly body:
       // The default import, as TypeScript and Babel compile it.
       const required = require('kafkajs');
       const spy = RUNNER.spyOn(required.__esModule ? required.default : required, 'Kafka');
-      expect(required.Kafka).toBe(spy);`,
+      expect(required.Kafka).toBe(spy);
+      spy.mockRestore();
+      const namedSpy = RUNNER.spyOn(required, 'Kafka');
+      expect((required.default ?? required).Kafka).toBe(namedSpy);
+      // The exports have no cycle.
+      expect(required.default?.default).toBeUndefined();
+      expect(JSON.parse(JSON.stringify(required)).logLevel.ERROR).toBe(1);`,
   },
 };
 
