@@ -1,18 +1,146 @@
 import assert from 'node:assert/strict';
-import { it } from 'node:test';
-import { newJsonWriter } from './json-text.ts';
+import { test } from 'node:test';
+import { runInNewContext } from 'node:vm';
+import { fc } from '../../common/base/random-tests.test-support.ts';
+import { parseJsonBytes, stringifyJson } from './json-text.ts';
 
-it('warns once about a value that JSON cannot represent, and names the field', (context) => {
-  const { mock } = context.mock.method(process, 'emitWarning', () => undefined);
-  const write = newJsonWriter();
-  for (const value of [{ a: null, b: {}, c: new Date(0) }, { prices: [1, Number.NaN] }, Infinity])
-    assert.equal(write(value), JSON.stringify(value));
-  newJsonWriter()({ tags: new Set(['a']) });
-  assert.deepEqual(
-    mock.calls.map((call) => call.arguments[0]),
-    [
-      'json() writes value.prices.1, which is NaN, as null. Convert it first.',
-      'json() writes value.tags, which is a Set, as {}. Convert it first.',
-    ],
+function parse(content: string | Buffer): unknown {
+  const bytes = Buffer.concat([Buffer.of(0xff), Buffer.from(content), Buffer.from('1')]);
+  return parseJsonBytes(bytes, 1, bytes.length - 1);
+}
+
+const LOSSY: readonly unknown[] = [
+  Number.NaN,
+  Infinity,
+  -Infinity,
+  Object(Number.NaN),
+  new Date(Number.NaN),
+  new Map([['a', 1]]),
+  Object.assign(new Map(), { size2: 1 }),
+  new Set(['a']),
+  new Error('failed'),
+  Object.assign(new RangeError('failed'), { code: 'E_RANGE' }),
+  new DOMException('failed'),
+  Promise.resolve(1),
+  /a/,
+  new ArrayBuffer(1),
+  10n ** 1000n,
+  { toJSON: () => new Set() },
+  ...runInNewContext('[new Map(), new Date(NaN), Object.assign(new Error(), { code: 1 })]'),
+];
+
+class Box {
+  readonly content: unknown;
+
+  constructor(content: unknown) {
+    this.content = content;
+  }
+}
+
+test('a value that JSON cannot hold is rejected with its path, at any depth', () => {
+  const steps = fc.array(fc.constantFrom('name', '1', 'content'), { maxLength: 50, size: 'max' });
+  fc.assert(
+    fc.property(fc.nat(LOSSY.length - 1), steps, fc.jsonValue(), (index, path, other) => {
+      const value = path.reduceRight(
+        (inner, step) => (step === 'name' ? { other, name: inner } : step === '1' ? [other, inner] : new Box(inner)),
+        LOSSY[index],
+      );
+      assert.throws(
+        () => stringifyJson(value),
+        ({ message }: Error) => message.startsWith(`${['$', ...path].join('.')}: JSON cannot hold`),
+      );
+    }),
+    { numRuns: 1000 },
   );
+});
+
+test('whatever else JSON.stringify accepts is written and read as by the built-in functions', () => {
+  const leaf = fc.oneof(
+    fc.double({ noNaN: true, noDefaultInfinity: true }),
+    fc.bigInt(-(10n ** 22n), 10n ** 22n).map(Number),
+    fc.bigInt().map((id) => `: ${id},`),
+    fc.string({ unit: 'binary' }),
+    fc.date({ noInvalidDate: true }),
+    fc.uint8Array().map(Buffer.from),
+    fc.constantFrom(undefined, null, true, '\ufffd', '\ud800', () => 1, Object('a'), new URL('file:///a')),
+    fc.constant(Object.assign(new Error('failed'), { toJSON: (name: string) => name })),
+  );
+  const value = fc.anything({ values: [leaf, leaf.map((each) => new Box(each))], withNullPrototype: true });
+  fc.assert(
+    fc.property(value, (content) => {
+      const text = JSON.stringify([content]);
+      assert.equal(stringifyJson([content]), text);
+      assert.deepEqual(parse(text), JSON.parse(text));
+    }),
+    { numRuns: 2000 },
+  );
+});
+
+test('an integer keeps its digits at any position, and the rest of the text is read as by JSON.parse', () => {
+  const integer = fc.oneof(
+    fc.bigInt(-(10n ** 30n), 10n ** 30n),
+    fc.bigInt(2n ** 53n - 9n, 2n ** 53n + 9n),
+    fc.bigInt(-(2n ** 63n), 2n ** 63n).map((id) => BigInt(String(Number(id)))),
+  );
+  const space = fc.string({ unit: fc.constantFrom(' ', '\n', '\t', '\r'), maxLength: 17 });
+  fc.assert(
+    fc.property(integer, fc.json(), space, (id, other, gap) => {
+      const expected = String(Number(id)) === String(id) ? Number(id) : id;
+      assert.equal(parse(`${gap}${id}${gap}`), expected);
+      assert.deepEqual(parse(`[${other},${gap}${id}]`), [JSON.parse(other), expected]);
+      const written = stringifyJson({ other, id, ids: [id, 1] });
+      assert.equal(written, `{"other":${JSON.stringify(other)},"id":${id},"ids":[${id},1]}`);
+      assert.deepEqual(parse(written), { other, id: expected, ids: [expected, 1] });
+    }),
+    { numRuns: 2000 },
+  );
+});
+
+test('damaged text with a large integer is accepted exactly if JSON.parse accepts it', () => {
+  const damage = fc.constantFrom('', ',', '"', '\\', '\n', '0', '-', '.', '}', 'e', '\u00a0');
+  const isAccepted = (read: () => unknown): boolean => {
+    try {
+      read();
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  fc.assert(
+    fc.property(fc.json({ stringUnit: 'grapheme-ascii' }), damage, fc.nat(), (other, inserted, at) => {
+      const whole = `[1234567890123456789,${other}]`;
+      const text = whole.slice(0, at % whole.length) + inserted + whole.slice((at % whole.length) + 1);
+      assert.equal(
+        isAccepted(() => parse(text)),
+        isAccepted(() => JSON.parse(text)),
+      );
+    }),
+    { numRuns: 1000 },
+  );
+});
+
+test('only integer literals become bigints, up to 1000 digits', () => {
+  const decimals = '0.1234567890123456789,1234567890123456789.0,1234567890123456789e0,1e1234567890123456789,-0';
+  assert.deepEqual(parse(`[9007199254740993,${decimals}]`), [9007199254740993n, ...JSON.parse(`[${decimals}]`)]);
+  assert.deepEqual(parse(stringifyJson([5n, 1790000000000000300n])), [5, 1790000000000000300]);
+  assert.equal(parse(stringifyJson(1n - 10n ** 1000n)), 1n - 10n ** 1000n);
+  assert.throws(() => parse('9'.repeat(1001)), /more than 1000 digits/);
+  assert.equal(parse(`" ${'9'.repeat(1001)} "`), ` ${'9'.repeat(1001)} `);
+  assert.deepEqual(Object.keys(parse('{"__proto__":{"id":1234567890123456789}}') as object), ['__proto__']);
+});
+
+test('invalid UTF-8 is an error', () => {
+  assert.throws(() => parse(Buffer.from('"Zo\xeb"', 'latin1')), /not valid UTF-8/);
+});
+
+test('toJSON is called once, even that of a bigint, and a cycle is an error', (context) => {
+  const toJSON = context.mock.fn(() => 'converted');
+  assert.equal(stringifyJson({ price: { toJSON } }), '{"price":"converted"}');
+  assert.equal(toJSON.mock.callCount(), 1);
+  Object.defineProperty(BigInt.prototype, 'toJSON', { value: toJSON, configurable: true });
+  context.after(() => Reflect.deleteProperty(BigInt.prototype, 'toJSON'));
+  assert.equal(stringifyJson([1n]), '["converted"]');
+  const cycle: unknown[] = [];
+  cycle.push(cycle, cycle);
+  assert.throws(() => stringifyJson(cycle), /circular/);
 });

@@ -1,29 +1,160 @@
 /**
- * Wraps `JSON.stringify` and warns the first time a value loses data. The output is unchanged, for backward
- * compatibility.
+ * The codec of `json()` and of job results. It rejects what `JSON.stringify` and `JSON.parse` would change silently, and keeps the
+ * digits of large integers. Both directions leave ordinary values to the built-in functions after a quick scan.
  */
+import { isUtf8 } from 'node:buffer';
+import { randomUUID } from 'node:crypto';
+import { clipText } from '../../common/base/text/clip-text.ts';
+import { parseExactJson } from '../../common/schemas/exact-json.ts';
 
-export function newJsonWriter(): (content: unknown) => string {
-  let hasWarned = false;
-  return (content) => {
-    const text: string | undefined = JSON.stringify(content);
-    const loss = hasWarned || !(text?.includes('null') || text?.includes('{}')) ? undefined : lossIn(content);
-    if (loss !== undefined) {
-      hasWarned = true;
-      process.emitWarning(`json() writes value${loss}. Convert it first.`, 'SluiceWarning');
-    }
-    return text;
-  };
+/** Converting digits to a bigint takes superlinear time. */
+const MAX_INTEGER_DIGITS = 1000;
+/** Every integer with fewer digits is a safe integer. */
+const MIN_UNSAFE_DIGITS = 16;
+/** From this magnitude on, JavaScript prints a number with an exponent. */
+const FIRST_WITH_EXPONENT = 1e21;
+/** The scan leaves deeper values to `stringifyChecked`, where `JSON.stringify` finds cycles. */
+const MAX_SCAN_DEPTH = 32;
+/** Types that lose their content even if they have enumerable properties. */
+const LOSSY_TYPES: ReadonlySet<string> = new Set(['Map', 'Set', 'Error', 'Promise']);
+/** Types that `JSON.stringify` writes completely, although they may have no properties. */
+const KEPT_TYPES: ReadonlySet<string> = new Set(['Object', 'Array', 'String', 'Number', 'Boolean']);
+/** A string that consists of a UUID and an integer. */
+const MARKED_INTEGER = /"([\da-f-]{36})(-?\d+)"/g;
+
+/** Throws a TypeError with the path of a part that JSON cannot hold. Like `JSON.stringify`, returns undefined for a function. */
+export function stringifyJson(value: unknown): string {
+  return isOrdinary(value, 0) ? JSON.stringify(value) : stringifyChecked(value);
 }
 
-/** Describes the first lossy value: its path and how it is serialized. */
-function lossIn(value: unknown): string | undefined {
-  if (typeof value === 'number') return Number.isFinite(value) ? undefined : `, which is ${value}, as null`;
-  if (typeof value !== 'object' || value === null || 'toJSON' in value) return undefined;
-  if (value instanceof Map || value instanceof Set) return `, which is a ${value.constructor.name}, as {}`;
-  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
-    const loss = lossIn((value as Record<string, unknown>)[key]);
-    if (loss !== undefined) return `.${key}${loss}`;
+/** Whether `JSON.stringify` certainly loses nothing. Calls no `toJSON` method, because that would call each one twice. */
+function isOrdinary(value: unknown, depth: number): boolean {
+  if (typeof value === 'number') return Number.isFinite(value);
+  if (typeof value !== 'object') return typeof value !== 'bigint';
+  if (value === null) return true;
+  if (depth > MAX_SCAN_DEPTH) return false;
+  const members = value as Readonly<Record<string, unknown>>;
+  const { toJSON } = members;
+  if (toJSON !== undefined) return toJSON === Date.prototype.toJSON && Number.isFinite(Number(value));
+  if (Array.isArray(value)) {
+    for (let index = 0; index < value.length; index++) if (!isOrdinary(value[index], depth + 1)) return false;
+    return true;
   }
-  return undefined;
+  if (value.constructor !== Object)
+    return typeOf(value) === 'Object' && Object.values(value).every((part) => isOrdinary(part, depth + 1));
+  for (const name in members) {
+    const part = members[name];
+    if (typeof part !== 'string' && !isOrdinary(part, depth + 1)) return false;
+  }
+  return true;
+}
+
+function stringifyChecked(root: unknown): string {
+  const paths = new Map<unknown, string>();
+  // Node 20 lacks JSON.rawJSON, so the digits of a bigint pass through as a string with a unique marker.
+  let marker: string | undefined;
+  const text = JSON.stringify(root, function (this: Readonly<Record<string, unknown>>, name: string, value: unknown) {
+    // `toJSON` has already turned an invalid date into null.
+    const loss = value === null ? invalidDateOf(this[name]) : lossOf(value);
+    if (loss !== undefined)
+      throw new TypeError(`${pathOf(paths.get(this), name)}: JSON cannot hold ${loss}; convert it first`);
+    if (typeof value === 'object') paths.set(value, pathOf(paths.get(this), name));
+    if (typeof value !== 'bigint') return value;
+    marker ??= randomUUID();
+    return `${marker}${value}`;
+  });
+  if (marker === undefined) return text;
+  return text.replace(MARKED_INTEGER, (all, uuid: string, digits: string) => (uuid === marker ? digits : all));
+}
+
+function pathOf(parent: string | undefined, name: string): string {
+  return parent === undefined ? '$' : `${parent}.${clipText(name)}`;
+}
+
+function invalidDateOf(given: unknown): string | undefined {
+  const isDate = typeof given === 'object' && given !== null && typeOf(given) === 'Date';
+  return isDate && Number.isNaN(Number(given)) ? 'an invalid Date' : undefined;
+}
+
+/** Describes a value that would not be read back. Does not look at its parts. */
+function lossOf(value: unknown): string | undefined {
+  if (typeof value === 'number') return Number.isFinite(value) ? undefined : String(value);
+  if (typeof value === 'bigint')
+    return isTooLong(String(value)) ? `a bigint of more than ${MAX_INTEGER_DIGITS} digits` : undefined;
+  if (typeof value !== 'object' || value === null) return undefined;
+  const type = typeOf(value);
+  if (type === 'Number') return lossOf(Number(value));
+  if (KEPT_TYPES.has(type) || ArrayBuffer.isView(value)) return undefined;
+  // Other built-in types, such as RegExp and Blob, would be written as {}.
+  return LOSSY_TYPES.has(type) || Object.keys(value).length === 0 ? `this ${type}` : undefined;
+}
+
+/** Unlike `instanceof`, the tag also identifies objects from another realm, as under Jest. */
+function typeOf(value: object): string {
+  if (value instanceof Error) return 'Error';
+  const tag = Object.prototype.toString.call(value);
+  return tag === '[object Object]' ? 'Object' : tag.slice('[object '.length, -1);
+}
+
+/** Parses the bytes from `start` to `end`. Throws if they are not JSON in UTF-8. */
+export function parseJsonBytes(bytes: Buffer, start: number, end: number): unknown {
+  const text = bytes.toString('utf8', start, end);
+  if (text.includes('\ufffd') && !isUtf8(bytes.subarray(start, end))) throw new TypeError('it is not valid UTF-8');
+  return parseJsonText(text);
+}
+
+/** An integer is a bigint if a number would not print the same digits. */
+export function parseJsonText(text: string): unknown {
+  return mayHaveBigint(text) ? parseExactJson(text, { number: numberOrBigint }) : JSON.parse(text);
+}
+
+/**
+ * Parses the text with a number in place of each bigint, or returns undefined if it has none. The numbers print without an exponent,
+ * as do all that a consumer can receive for a bigint.
+ */
+export function parseWithoutBigints(text: string): unknown {
+  if (!mayHaveBigint(text)) return undefined;
+  const number = (literal: string): number => {
+    const rounded = Number(literal);
+    const hasExponent = Math.abs(rounded) >= FIRST_WITH_EXPONENT && isBigint(literal);
+    return hasExponent ? Math.sign(rounded) * Number.MAX_SAFE_INTEGER : rounded;
+  };
+  return parseExactJson(text, { number });
+}
+
+function numberOrBigint(literal: string): number | bigint {
+  if (!isBigint(literal)) return Number(literal);
+  if (isTooLong(literal)) throw new RangeError(`it has an integer of more than ${MAX_INTEGER_DIGITS} digits`);
+  return BigInt(literal);
+}
+
+function isBigint(literal: string): boolean {
+  const number = Number(literal);
+  return !Number.isSafeInteger(number) && /^-?\d+$/.test(literal) && String(number) !== literal;
+}
+
+function isTooLong(integer: string): boolean {
+  return integer.length - (integer.startsWith('-') ? 1 : 0) > MAX_INTEGER_DIGITS;
+}
+
+/**
+ * A run of 16 digits includes one of every 16th character, so the scan skips the others. It can mistake the inside of a string for
+ * an integer, which only costs time.
+ */
+function mayHaveBigint(text: string): boolean {
+  for (let at = MIN_UNSAFE_DIGITS - 1; at < text.length; at += MIN_UNSAFE_DIGITS) {
+    if (!isDigit(text.charCodeAt(at))) continue;
+    let start = at;
+    while (start > 0 && isDigit(text.charCodeAt(start - 1))) start--;
+    while (at < text.length && isDigit(text.charCodeAt(at))) at++;
+    if (at - start < MIN_UNSAFE_DIGITS) continue;
+    // Fractions and IDs in strings are common, and need no exact parser.
+    const isLiteral = /^[-:,[\s]?$/.test(text.charAt(start - 1)) && /^[,\]}\s]?$/.test(text.charAt(at));
+    if (isLiteral && isBigint(text.slice(start, at))) return true;
+  }
+  return false;
+}
+
+function isDigit(code: number): boolean {
+  return code >= 0x30 && code <= 0x39;
 }

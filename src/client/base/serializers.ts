@@ -5,7 +5,7 @@ import type { SluiceErrorCode } from '../../common/base/error-codes.ts';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import type { RecordHeader } from '../../common/records/reader.ts';
 import { type Check, callback, checked, fields } from './arguments.ts';
-import { newJsonWriter } from './json-text.ts';
+import { parseJsonBytes, parseJsonText, parseWithoutBigints, stringifyJson } from './json-text.ts';
 import { isStandardSchema, parseWith, type StandardSchema, writeChecked } from './standard-schema.ts';
 import type { SchemaInput, SchemaOutput } from './standard-types.ts';
 
@@ -57,30 +57,39 @@ export const buffer: Readonly<Serializer<Uint8Array> & Deserializer<Buffer>> = O
  */
 export function json<S extends StandardSchema>(schema: S): Serde<SchemaOutput<S>, SchemaInput<S>>;
 /**
- * JSON serialization. Consumed values are not validated as `T` unless you pass `check`, which must return the value or
- * throw.
+ * JSON serialization. Rejects values that JSON cannot hold, such as NaN or a Map, and reads an integer as a bigint if a number
+ * would change its digits. Consumed values are not validated as `T` unless you pass `check`, which must return the value or throw.
  */
 export function json<T>(check?: (content: unknown) => T): Serde<T>;
 export function json<T>(check?: StandardSchema | ((content: unknown) => T)): Serde<T> {
   // ArkType schemas are also functions, so check for a schema first.
   if (isStandardSchema(check)) {
-    const codec = { write: newJsonWriter(), read: JSON.parse };
     return {
-      serialize: (content) => writeChecked(check, content, codec),
+      serialize: (content) => stringifyWith(check, content),
       deserialize: (bytes) => parseWith(check, parseJson(bytes)) as T,
     };
   }
   if (check !== undefined)
     checked('check', check, callback, 'Pass a function or a Standard Schema, such as a Zod or Valibot schema.');
   return {
-    serialize: newJsonWriter(),
+    serialize: stringifyJson,
     deserialize: check === undefined ? (parseJson as (bytes: Buffer) => T) : (bytes) => check(parseJson(bytes)),
   };
 }
 
 /** The deserializer of `json()` without a check. It runs no application code. */
 export function parseJson(bytes: Buffer): unknown {
-  return JSON.parse(bytes.toString('utf8'));
+  return parseJsonBytes(bytes, 0, bytes.length);
+}
+
+const JSON_CODEC = { write: stringifyJson, read: parseJsonText };
+
+/** Whether a bigint arrives as a number depends on its digits, so a schema must accept both types for every bigint. */
+function stringifyWith(schema: StandardSchema, content: unknown): string {
+  const text = writeChecked(schema, content, JSON_CODEC);
+  const withNumbers = text && parseWithoutBigints(text);
+  if (withNumbers) parseWith(schema, withNumbers, '. The field of a bigint must also accept a number');
+  return text;
 }
 
 /** Keys and values of a producer that has no serializers. */

@@ -64,7 +64,8 @@ export function writeChecked<Written>(
   });
 }
 
-const AFTER_JSON = ', after the conversion to JSON. For a Date, use z.coerce.date() or an equivalent';
+const AFTER_JSON =
+  ', after the conversion to JSON. For a Date, use z.coerce.date() or an equivalent. The field of a bigint must also accept a number';
 
 /**
  * The path of a part that the schema keeps as given, but replaces once it is JSON, as `z.date().catch()` does. The outputs cannot

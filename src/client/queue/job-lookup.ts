@@ -11,6 +11,7 @@ import {
 import { jobHeadersOf, positionOf } from '../../common/records/job-headers.ts';
 import { type RecordView, viewRecord } from '../../common/records/reader.ts';
 import { anObject, checked, checkOptions, must, oneOf } from '../base/arguments.ts';
+import { parseJson } from '../base/serializers.ts';
 import { withJson } from '../base/with-json.ts';
 import { type Deserializers, ReceivedRecord } from '../consumer/delivery/received-record.ts';
 import { FetchedBatch } from '../consumer/fetching/fetched-batch.ts';
@@ -178,7 +179,7 @@ export function isFinished(job: DescribedJob): boolean {
 
 /** Returns undefined for invalid JSON, which another client may have sent. */
 export function fromJson(bytes: Buffer | null): unknown {
-  return bytes === null ? undefined : unlessUnreadable(() => JSON.parse(bytes.toString()));
+  return bytes === null ? undefined : unlessUnreadable(() => parseJson(bytes));
 }
 
 async function describeJobs<V, R>(

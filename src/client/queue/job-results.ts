@@ -183,6 +183,6 @@ function resultOf(about: string, job: DescribedJob | undefined): unknown {
   const result = fromJson(job.result);
   if (job.result === null || result !== undefined) return result;
   throw new SluiceError('RESULT_NOT_KEPT', `${about} is done, but its result was not kept`, {
-    remedy: `Return a JSON-serializable value of at most ${MAX_RESULT_BYTES} bytes from the handler. Bigints and circular references cannot be serialized.`,
+    remedy: `Return a JSON-serializable value of at most ${MAX_RESULT_BYTES} bytes from the handler. JSON cannot hold NaN, infinities, invalid dates, a Map, a Set, an Error, a Promise or circular references.`,
   });
 }

@@ -155,7 +155,8 @@ export class HeldJob<V> implements Job<V> {
 
   progress(value: unknown): void {
     this.#requireQueue('progress');
-    const json = toJson(value, MAX_PROGRESS_BYTES);
+    // Progress is only displayed, so a NaN from dividing 0 by 0 must not fail the job.
+    const json = toJson(value, MAX_PROGRESS_BYTES, JSON.stringify);
     checked(
       'progress',
       value,
@@ -177,10 +178,10 @@ export class HeldJob<V> implements Job<V> {
 }
 
 /** Returns an empty buffer if the value cannot be serialized within `maxBytes`. */
-export function toJson(value: unknown, maxBytes: number): Buffer {
+export function toJson(value: unknown, maxBytes: number, stringify: (value: unknown) => string): Buffer {
   try {
     // Serializing a large binary value would take seconds.
-    const text = ArrayBuffer.isView(value) && value.byteLength > maxBytes ? '' : (JSON.stringify(value) ?? '');
+    const text = ArrayBuffer.isView(value) && value.byteLength > maxBytes ? '' : (stringify(value) ?? '');
     return Buffer.from(Buffer.byteLength(text) > maxBytes ? '' : text);
   } catch {
     return Buffer.alloc(0);

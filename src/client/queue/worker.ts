@@ -6,6 +6,7 @@ import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { MAX_RESULT_BYTES, START_WINDOW_MS } from '../../common/protocol/apis/job-limits.ts';
 import { jobHeadersOf } from '../../common/records/job-headers.ts';
 import { type Finding, type Health, inSeconds, toHealth } from '../base/health.ts';
+import { stringifyJson } from '../base/json-text.ts';
 import { withStall } from '../base/outage-log.ts';
 import { publishHandlerFailure } from '../base/test-channels.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -363,7 +364,7 @@ export class Worker<V> {
       this.#settings.onError &&
       ((error?: SluiceError) => error !== undefined && error.code !== 'JOB_CANCELLED' && this.#report(error, job));
     if (decision === undefined && thrown === undefined) {
-      if (result !== undefined && lock.partition.isQueue) lock.result = toJson(result, MAX_RESULT_BYTES);
+      if (result !== undefined && lock.partition.isQueue) lock.result = toJson(result, MAX_RESULT_BYTES, stringifyJson);
       lock.accept(done);
       return;
     }

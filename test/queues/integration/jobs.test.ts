@@ -157,7 +157,13 @@ describe('jobs', { concurrency: true, timeout: 180_000 }, () => {
   test('result() explains why no result is available', async () => {
     await using client = connect();
     const queue = client.queue<string>('no-results');
-    const returned: Record<string, unknown> = { large: 'x'.repeat(70_000), bigint: 1n, nothing: undefined, null: null };
+    const returned: Record<string, unknown> = {
+      large: 'x'.repeat(70_000),
+      set: new Set([1]),
+      id: 2n ** 63n - 1n,
+      nothing: undefined,
+      null: null,
+    };
     await queue.addAll([
       ...Object.keys(returned).map((id) => ({ id, value: id })),
       { id: 'later', value: '', delayMs: 3_600_000 },
@@ -170,6 +176,7 @@ describe('jobs', { concurrency: true, timeout: 180_000 }, () => {
     assert.deepEqual(await Promise.all(outcomes), [
       'RESULT_NOT_KEPT',
       'RESULT_NOT_KEPT',
+      2n ** 63n - 1n,
       undefined,
       null,
       'JOB_NOT_FOUND',

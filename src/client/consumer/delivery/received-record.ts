@@ -8,6 +8,7 @@ import { exactTimestampOf, timestampFields } from '../../../common/base/exact-va
 import type { LeaderEpoch, Timestamp } from '../../../common/base/units.ts';
 import { type RecordHeader, viewHeaders } from '../../../common/records/reader.ts';
 import type { RecordCursor } from '../../../common/records/record-cursor.ts';
+import { parseJsonBytes } from '../../base/json-text.ts';
 import { buffer, type Deserializer, deserialized, parseJson, string } from '../../base/serializers.ts';
 import { withoutBigints } from '../../base/with-json.ts';
 import type { FetchedBatch } from '../fetching/fetched-batch.ts';
@@ -157,9 +158,9 @@ export class ReceivedRecord<K, V> {
 function cheapContent(by: Deserializer<unknown>, cursor: RecordCursor, at: number, length: number): unknown {
   if (length < 0 || by === buffer) return cursor.view(at, length);
   if (length > MAX_EAGER_BYTES || (by !== string && by.deserialize !== parseJson)) return undefined;
-  const text = cursor.bytes.toString('utf8', at, at + length);
+  if (by === string) return cursor.bytes.toString('utf8', at, at + length);
   try {
-    return by === string ? text : JSON.parse(text);
+    return parseJsonBytes(cursor.bytes, at, at + length);
   } catch {
     // The getter reports the error if the application reads this part.
     return undefined;

@@ -1,6 +1,7 @@
 /** `sluice queues add`, `jobs`, `job`, `result`, `retry` and `cancel` */
 import type { JobStateName } from '../../../../client/queue/queue.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
+import { stringifyWithBigints } from '../../../../common/base/text/json-number.ts';
 import { visibleLines, visibleText } from '../../../../common/base/text/visible-text.ts';
 import { cancelJobs, findJobs, type JobChange, listAvailableJobs, retryJobs } from '../../../inspect/job-search.ts';
 import { checkedValue, jobNotFound, shownJob } from '../../../inspect/jobs.ts';
@@ -113,7 +114,7 @@ export async function printResult(
 ): Promise<void> {
   const timeoutMs = durationIfSet('--wait', flags.wait);
   const result = (await onQueue(queue, flags, (jobs) => jobs.result(id, { timeoutMs }))) ?? null;
-  printDone(flags, { queue, id, result }, JSON.stringify(result));
+  printDone(flags, { queue, id, result }, stringifyWithBigints(result));
 }
 
 export function retry(queue: string, ids: readonly string[], flags: QueueFlags & SafetyOptions): Promise<void> {
@@ -157,7 +158,7 @@ function rowOf(
   { addedAt, dueAt, finishedAt, value, reason, progress, result, ...rest }: ReturnType<typeof shownJob>,
   cut: typeof shorten,
 ): Row {
-  const json = (content: unknown) => (content === null ? null : cut(JSON.stringify(content)));
+  const json = (content: unknown) => (content === null ? null : cut(stringifyWithBigints(content)));
   return {
     ...rest,
     added: formatInstant(addedAt),

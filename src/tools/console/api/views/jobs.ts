@@ -4,6 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import { fields, flag, listOf, text, wholeNumber } from '../../../../client/base/arguments.ts';
 import type { JobStateName, ScheduleTimes } from '../../../../client/queue/queue.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
+import { stringifyWithBigints } from '../../../../common/base/text/json-number.ts';
 import { formatExactDuration } from '../../../../common/base/text/quantities.ts';
 import { partitionName } from '../../../../common/base/units.ts';
 import { positionOf } from '../../../../common/records/job-headers.ts';
@@ -228,7 +229,7 @@ function listed(info: StoredJob, maxChars: number): ListedJob {
   const { offset, key, value, progress, result, ...rest } = shownJob(info);
   const cut = (content: string | null) =>
     content !== null && content.length > maxChars ? `${content.slice(0, maxChars)}…` : content;
-  const json = (content: unknown) => (content === null ? null : cut(JSON.stringify(content)));
+  const json = (content: unknown) => (content === null ? null : cut(stringifyWithBigints(content)));
   return {
     ...rest,
     offset: String(offset),
