@@ -14,7 +14,6 @@ import {
 import { formatOf } from '../../common/schemas/formats.ts';
 import { DEFAULT_SCHEMA_LIMITS } from '../../common/schemas/limits.ts';
 import { rulesInUse } from '../../common/schemas/rules.ts';
-import { processLog } from '../base/client-log.ts';
 import type { SchemaFile, SchemaLookup, SchemaReference, SchemaText, SchemaTypeName } from './registry-types.ts';
 
 const MAX_CODECS = 1000;
@@ -34,12 +33,17 @@ export class LoadedSchema {
     this.size = (source.references ?? []).reduce((sum, { text }) => sum + text.length, source.text.length);
   }
 
+  /** Parts of the schema that have no effect, or another effect than they seem to have. */
+  warnings(): string[] {
+    return formatOf(this.parsed.type).warnings?.(this.parsed, undefined) ?? [];
+  }
+
   /** `message` applies only to Protobuf, where a schema can define several messages. */
   codec(message?: CodecOptions['message']): SchemaCodec {
     const key = String(message);
     let codec = this.#codecs.get(key);
     if (codec === undefined) {
-      codec = this.parsed.codec({ message, onUnknownField: processLog.warn });
+      codec = this.parsed.codec({ message });
       this.#codecs.set(key, codec);
     }
     return codec;

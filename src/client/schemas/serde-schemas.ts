@@ -1,12 +1,14 @@
 /** Resolves the schemas for one serde of one producer or consumer. */
 
 import { createHash, getFips } from 'node:crypto';
+import { BoundedMap } from '../../common/base/collections/bounded-map.ts';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
+import { clipText } from '../../common/base/text/clip-text.ts';
 import { stringifyExactJson } from '../../common/schemas/exact-json.ts';
 import { invalidSchema, type ResolvedReference, type SchemaCodec } from '../../common/schemas/format.ts';
 import { formatOf } from '../../common/schemas/formats.ts';
 import { type Frame, findPayload, formatGuid, type SchemaId } from '../../common/schemas/framing.ts';
-import { JsonSchema } from '../../common/schemas/json-schema/json-schema.ts';
+import { JsonSchema, PATTERN_REMEDY } from '../../common/schemas/json-schema/json-schema.ts';
 import type { ProtobufSchema } from '../../common/schemas/protobuf/protobuf-format.ts';
 import { compileRules, type RuleCheck } from '../../common/schemas/rules.ts';
 import type { ClientLog } from '../base/client-log.ts';
@@ -35,6 +37,8 @@ export interface SerdeContext {
   readonly signal: AbortSignal;
 }
 
+const MAX_REMEMBERED_WARNINGS = 1000;
+
 export class SerdeSchemas {
   readonly #settings: SerdeSettings;
   readonly #part: ContentPlace['part'];
@@ -45,6 +49,7 @@ export class SerdeSchemas {
   readonly #decodeGenerated: ((payload: Buffer) => unknown) | undefined;
   readonly #cache: SchemaCache;
   readonly #decoders = new WeakMap<LoadedSchema, FrameDecoder>();
+  readonly #warnings = new BoundedMap<string, true>(MAX_REMEMBERED_WARNINGS);
 
   /** Rejects with NO_REGISTRY, INVALID_SCHEMA or a registry error. */
   static async open(given: SerdeSettings, context: SerdeContext): Promise<SerdeSchemas> {
@@ -84,6 +89,7 @@ export class SerdeSchemas {
     this.#own?.codec(message);
     const subject = this.#subjectOf(topic);
     if (schema !== undefined && version === undefined) {
+      this.#rejectUncheckedPatterns(this.#own!);
       const encoder = this.#registeredEncoder(subject, schema, this.#own!);
       return standard === undefined
         ? encoder
@@ -150,9 +156,38 @@ export class SerdeSchemas {
   #newEncoder(subject: string, schema: LoadedSchema, { id, guid, ruleSet }: Partial<SchemaVersion>): PartEncoder {
     const { message, framing, skipRules, standard, checkFormats } = this.#settings;
     const json = schema.parsed instanceof JsonSchema ? schema.parsed : undefined;
-    for (const line of json?.warnings(checkFormats) ?? []) this.#log.warn(`subject ${subject}: ${line}`);
+    this.#rejectUncheckedPatterns(schema);
+    this.#warn(subject, json?.warnings(checkFormats) ?? schema.warnings());
     const codec = json?.codec({ checkFormats, prefersNumbers: standard !== undefined });
     return new PartEncoder(this.#part, schema, { message, framing, id, guid, codec, ruleSet, skipRules, standard });
+  }
+
+  /** A validation library enforces the patterns of its own schema, but not those that only a registered version has. */
+  #rejectUncheckedPatterns(schema: LoadedSchema): void {
+    const patternsOf = ({ parsed }: LoadedSchema) => (parsed instanceof JsonSchema ? parsed.uncheckedPatterns() : []);
+    let unchecked = patternsOf(schema);
+    const { standard } = this.#settings;
+    if (unchecked.length > 0 && standard !== undefined) {
+      const text = textOf(unadjustedJsonSchemaOf(standard) ?? this.#settings.schema!);
+      const own = [this.#own!, new LoadedSchema('JSON', { text })].flatMap(patternsOf);
+      const enforced = new Set(own.map(({ source }) => source));
+      unchecked = unchecked.filter(({ source }) => !enforced.has(source));
+    }
+    const [first] = unchecked;
+    if (first === undefined) return;
+    throw invalidSchema(
+      `${clipText(first.path)}: the pattern ${clipText(first.source)} cannot be enforced`,
+      `${PATTERN_REMEDY} Or pass a zod or Valibot schema with this pattern as the schema option.`,
+    );
+  }
+
+  /** The registry and the encoder can find the same problem. */
+  #warn(subject: string, lines: readonly string[]): void {
+    for (const line of lines) {
+      const warning = `subject ${subject}: ${line}`;
+      if (!this.#warnings.get(warning)) this.#log.warn(warning);
+      this.#warnings.set(warning, true);
+    }
   }
 
   /**
@@ -173,7 +208,7 @@ export class SerdeSchemas {
     if (register) {
       const done = await this.#registry.register(subject, text, { normalize, lenient: standard && true });
       // For JSON Schema, the encoder computes the warnings itself, whichever registry is used.
-      if (type !== 'JSON') for (const line of done.warnings ?? []) this.#log.warn(`subject ${subject}: ${line}`);
+      if (type !== 'JSON') this.#warn(subject, done.warnings ?? []);
       if (!isWhole || (done.version !== undefined && done.guid !== undefined)) return done;
     }
     return this.#registry.find(subject, text, { normalize });

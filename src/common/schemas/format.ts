@@ -84,8 +84,6 @@ export interface CodecOptions {
   readonly message?: readonly number[] | string;
   /** The reader schema, which must have the same format. Decoded values take its shape. JSON Schema ignores it. */
   readonly reader?: ParsedSchema;
-  /** Called once for each property that `encode` omits because it is not in the schema. */
-  readonly onUnknownField?: (message: string) => void;
 }
 
 /**

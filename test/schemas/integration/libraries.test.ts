@@ -252,3 +252,39 @@ test('with a registry that does not support lenient compatibility, records with 
   const required = jsonSchema({ schema: before.extend({ language: z.string() }), registry: url });
   await assert.rejects(send('foreign', required, newValue), { code: 'SCHEMA_INCOMPATIBLE' });
 });
+
+test('a producer rejects a pattern that neither Sluice nor its validation library enforces', async () => {
+  const pattern = /^(.)\1$/;
+  const schema = { type: 'string', pattern: pattern.source };
+  const rejection = { code: 'INVALID_SCHEMA', message: /the pattern .* cannot be enforced/ };
+  await assert.rejects(send('twins', jsonSchema({ schema }), 'aa'), rejection);
+  await assert.rejects(registry.version('twins-value', 'latest'), { code: 'SCHEMA_NOT_FOUND' });
+  await send('twins', jsonSchema({ schema: z.string().regex(pattern) }), 'aa');
+  await send('twins', jsonSchema({ schema: v.pipe(v.string(), v.regex(pattern)), version: 1 }), 'bb');
+  await assert.rejects(send('twins', jsonSchema({ schema: z.string().regex(pattern) }), 'ab'), {
+    code: 'SERIALIZATION_FAILED',
+  });
+  for (const options of [{}, { schema: z.string(), version: 1 }])
+    await assert.rejects(send('twins', jsonSchema(options), 'ab'), rejection);
+  assert.deepEqual(await read('twins', jsonSchema({ schema })), ['aa', 'bb']);
+});
+
+test('json(schema) accepts a bigint only if its field also accepts a number', async () => {
+  const ids = [5n, 1790000000000000300n, -1234567890123456789n, 10n ** 24n];
+  const Id = z.union([z.number(), z.bigint()]).transform((id) => BigInt(String(id)));
+  for (const id of ids) {
+    await send('long-ids', json(z.object({ id: Id })), { id });
+    for (const serde of [json(z.object({ id: z.bigint() })), json(v.object({ id: v.bigint() }))]) {
+      await assert.rejects(send('long-ids', serde, { id }), {
+        code: 'SERIALIZATION_FAILED',
+        message: /\$\.id: .*must also accept a number/,
+      });
+    }
+  }
+  // BigInt(1790000000000000300) is another integer.
+  await assert.rejects(send('long-ids', json(z.coerce.bigint()), ids[1]), /the schema replaces this value/);
+  assert.deepEqual(
+    await read('long-ids', json(z.object({ id: Id }))),
+    ids.map((id) => ({ id })),
+  );
+});

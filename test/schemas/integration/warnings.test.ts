@@ -20,21 +20,34 @@ const amount = (scale: number) => ({
   type: { type: 'bytes', logicalType: 'decimal', precision: 9, scale },
 });
 
-test('compatibility checks and producers warn about a changed decimal scale, and producers warn about unknown fields', async (context) => {
+test('compatibility checks and producers warn about a changed decimal scale, and producers reject unknown fields', async (context) => {
   const { mock } = context.mock.method(process, 'emitWarning', () => undefined);
   assert.equal((await registry.register('paid-value', payment(amount(2)))).warnings, undefined);
   const { isCompatible, warnings } = await registry.check('paid-value', payment(amount(4)));
   assert.ok(isCompatible);
   assert.match(String(warnings), /^Payment.amount: .*scale 2 to decimal with scale 4/);
   await using producer = client.producer({ value: avro({ schema: payment(amount(4)).schema }) });
-  await producer.sendAll([1, 2].map((amount) => ({ topic: 'paid', value: { amount, ntoe: 'a' } })));
+  await producer.sendAll([1, 2].map((amount) => ({ topic: 'paid', value: { amount } })));
+  await assert.rejects(producer.send({ topic: 'paid', value: { amount: 1, ntoe: 'a' } }), {
+    code: 'SERIALIZATION_FAILED',
+    message: /Payment: the schema has no field "ntoe"; it has amount/,
+  });
   assert.deepEqual(
     mock.calls.map((call) => call.arguments[0]),
-    [
-      `subject paid-value: ${warnings}`,
-      'Payment: the schema has no field "ntoe", so its value is not sent; it has amount',
-    ],
+    [`subject paid-value: ${warnings}`],
   );
+});
+
+test('a decimal default that is text is reported once by each producer, whether or not it registers the schema', async (context) => {
+  const { mock } = context.mock.method(process, 'emitWarning', () => undefined);
+  const { schema } = payment({ ...amount(2), default: '0.00' });
+  for (const options of [{ schema }, { schema }, {}]) {
+    await using producer = client.producer({ value: avro(options) });
+    await producer.send({ topic: 'defaults', value: { amount: '1.50' } });
+    await assert.rejects(producer.send({ topic: 'defaults', value: {} }), /Payment.amount: the field is missing/);
+  }
+  const reports = mock.calls.map((call) => /^subject defaults-value: Payment.amount: /.test(String(call.arguments[0])));
+  assert.deepEqual(reports, [true, true, true]);
 });
 
 test('a default of the wrong type is rejected if old records need it, is otherwise a warning, and can be imported', async () => {

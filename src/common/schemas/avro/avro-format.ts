@@ -46,9 +46,9 @@ export class AvroSchema implements ParsedSchema {
     return printNormalized(this.root, this.#referencedNames);
   }
 
-  codec({ reader = this, onUnknownField }: CodecOptions = {}): SchemaCodec {
+  codec({ reader = this }: CodecOptions = {}): SchemaCodec {
     if (!(reader instanceof AvroSchema)) throw invalidSchema(`A ${reader.type} schema cannot read Avro`);
-    return new AvroCodec(this, reader.root, onUnknownField);
+    return new AvroCodec(this, reader.root);
   }
 
   typeScript({ rootName }: { readonly rootName?: string } = {}): string {
@@ -66,7 +66,6 @@ class AvroCodec implements SchemaCodec {
   readonly name: string | undefined;
   readonly #writer: AvroType;
   readonly #reader: AvroType;
-  readonly #onUnknownField: CodecOptions['onUnknownField'];
   /** Confluent's serializers write a value of the schema "bytes" raw, without a length prefix. */
   readonly #isPlainBytes: boolean;
   /** Created on first use, so a broker that only validates payloads generates no code. */
@@ -74,15 +73,10 @@ class AvroCodec implements SchemaCodec {
   readonly #writers: Partial<Record<ValueStyle, Write>> = {};
   #storedCodec: AvroCodec | undefined;
 
-  constructor(
-    writer: Pick<AvroSchema, 'name' | 'root'>,
-    reader: AvroType,
-    onUnknownField: CodecOptions['onUnknownField'],
-  ) {
+  constructor(writer: Pick<AvroSchema, 'name' | 'root'>, reader: AvroType) {
     this.name = writer.name;
     this.#writer = writer.root;
     this.#reader = reader;
-    this.#onUnknownField = onUnknownField;
     this.#isPlainBytes = writer.root.kind === 'bytes';
   }
 
@@ -105,7 +99,7 @@ class AvroCodec implements SchemaCodec {
   get #stored(): AvroCodec {
     if (this.#storedCodec === undefined) {
       const root = withoutConnectTypes(checkedNesting(this.#writer));
-      this.#storedCodec = new AvroCodec({ name: this.name, root }, root, undefined);
+      this.#storedCodec = new AvroCodec({ name: this.name, root }, root);
     }
     return this.#storedCodec;
   }
@@ -153,7 +147,7 @@ class AvroCodec implements SchemaCodec {
   #encode(prefix: Buffer, value: unknown, style: ValueStyle): Buffer {
     try {
       if (this.#isPlainBytes) return Buffer.concat([prefix, wireValueOf(this.#writer, value, style) as Uint8Array]);
-      this.#writers[style] ??= new ValueWriters(style, this.#onUnknownField).of(checkedNesting(this.#writer));
+      this.#writers[style] ??= new ValueWriters(style).of(checkedNesting(this.#writer));
       const output = Output.open();
       output.fixed(prefix);
       this.#writers[style](output, value, 0);

@@ -6,6 +6,7 @@
 import { ExactNumber, isJsonObject, type JsonValue } from '../exact-json.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
 import { ValueError } from '../value-error.ts';
+import { logicalTypeOf } from './logical-types.ts';
 import { Output } from './output.ts';
 import { type AvroType, describeType, type Field, type UnionType } from './types.ts';
 import { putScalar } from './write-scalar.ts';
@@ -15,6 +16,7 @@ import { putScalar } from './write-scalar.ts';
  */
 export const MAX_DEFAULT_VALUES = 10_000;
 const MAX_DEFAULT_BYTES = 2 * 1024 * 1024;
+const DECIMAL_TEXT = /^(?:null|-?\d+(?:\.\d+)?)$/i;
 
 const known = new WeakMap<Field, Buffer>();
 
@@ -32,11 +34,20 @@ export function hasInvalidDefault(field: Field): boolean {
   return field.default !== undefined && new DefaultWriter().encode(field) === undefined;
 }
 
+/** Returns a default such as "0.00" or "null" for a decimal. It is valid, but Avro takes its characters as the bytes of the number. */
+export function decimalTextInDefault(field: Field): string | undefined {
+  if (field.default === undefined) return undefined;
+  const writer = new DefaultWriter();
+  return writer.encode(field) && writer.decimalText;
+}
+
 export function defaultRemedy(field: Field): string {
   return `Give ${field.name} a default of its type${field.default === null ? ', or make the type a union with "null"' : ''}.`;
 }
 
 class DefaultWriter {
+  /** The first decimal in the default that is written as text. */
+  decimalText: string | undefined;
   readonly #output = Output.open();
   #valuesLeft = MAX_DEFAULT_VALUES;
 
@@ -73,8 +84,11 @@ class DefaultWriter {
         );
       default: {
         const wire = scalar(type, json);
-        if (wire !== undefined) putScalar(output, type.kind, wire);
-        return wire !== undefined;
+        if (wire === undefined) return false;
+        putScalar(output, type.kind, wire);
+        if (typeof json === 'string' && logicalTypeOf(type)?.quantity === 'decimal' && DECIMAL_TEXT.test(json))
+          this.decimalText ??= json;
+        return true;
       }
     }
   }

@@ -82,15 +82,33 @@ test('a value that would change when encoded is rejected', () => {
   assertCarried(new Set(['a']), /found a Set/, { type: 'map', values: 'int' });
 });
 
-test('a property that is not in the schema is reported once', () => {
-  const messages: string[] = [];
-  const codec = parse({ name: 'note', type: ['null', 'string'] }).codec({
-    onUnknownField: (each) => messages.push(each),
-  });
-  for (let count = 0; count < 3; count++) codec.encode({ ntoe: 'a', unset: undefined, method: () => 1 });
-  assert.deepEqual(messages, ['R: the schema has no field "ntoe", so its value is not sent; it has note']);
-  for (let count = 0; count < 100; count++) codec.encode({ [count]: 1 });
-  assert.equal(messages.length, 20);
+test('a property that is not in the schema is rejected unless it holds no data', () => {
+  const note = record('I', { name: 'note', type: ['null', 'string'] });
+  assertCarried({ ntoe: 'a' }, /no field "ntoe"; it has note.*avro\(\{ schema \}\) on the consumer/, note);
+  assertCarried({ note: 'a', other: null }, /no field "other"/, ['null', note]);
+  assertCarried({ unset: undefined, method: () => 1 }, { note: null }, note);
+});
+
+test('a decimal that does not mean what it says is reported by its field, and a text default is never written', () => {
+  const warnings = (field: object) => avroFormat.warnings!(parse({ name: 'v', ...field }), undefined).join('\n');
+  for (const field of [
+    { type: decimal(2), default: '0.00' },
+    { type: ['null', decimal(2)], default: 'null' },
+    { type: { type: 'array', items: decimal(2) }, default: ['-1.5'] },
+  ]) {
+    assert.match(warnings(field), /^R\.v: Avro takes the characters of the default/);
+    const codec = parse({ name: 'v', ...field }).codec();
+    assert.throws(() => codec.encode({}), /R\.v: the field is missing, and its default is text/);
+  }
+  const digits = { type: decimal(2), default: '2' };
+  assert.match(warnings(digits), /^R\.v: Avro takes/);
+  const codec = parse({ name: 'v', ...digits }).codec();
+  assert.deepEqual(codec.decode(codec.encode({})), { v: '0.50' });
+  for (const quoted of [{ precision: '12' }, { scale: '2' }])
+    assert.match(warnings({ type: ['null', { ...decimal(2), ...quoted }] }), /^R\.v: .*plain bytes/);
+  assert.equal(warnings({ type: decimal(2), default: '\u0000' }), '');
+  assert.equal(warnings({ type: ['null', decimal(2)], default: null }), '');
+  assert.equal(warnings({ type: ['string', decimal(2)], default: '0.00' }), '');
 });
 
 test('encoding is reentrant from a getter, and two reader fields can resolve to the same writer field', () => {

@@ -1,18 +1,21 @@
 /**
- * Warnings for what Avro's rules accept but can fail or alter values: invalid defaults, and types whose meaning
- * changes.
+ * Warnings for what Avro's rules accept but can fail or alter values: invalid defaults, decimals that do not mean what
+ * they say, and types whose meaning changes.
  */
 
 import { clipText } from '../../base/text/clip-text.ts';
 import { MAX_INCOMPATIBILITIES } from '../limits.ts';
 import { matchingFields } from './compare.ts';
 import { branchesFor, describeMeaning, isReadable, isResolvable } from './conversions.ts';
-import { defaultRemedy, hasInvalidDefault } from './defaults.ts';
+import { decimalTextInDefault, defaultRemedy, hasInvalidDefault } from './defaults.ts';
 import { logicalTypeOf } from './logical-types.ts';
-import { type AvroType, describeType, innerTypes, isNamed } from './types.ts';
+import { type AvroType, describeType, type Field, innerTypes, isNamed } from './types.ts';
 
 /** The search stops silently after this many steps, because a warning must not fail a registration. */
 const MAX_STEPS = 500_000;
+
+const IGNORED_DECIMAL =
+  'The precision or scale of the decimal is not valid, so its values are plain bytes. Write both as numbers without quotes, with a scale of at most the precision.';
 
 interface Pair {
   readonly path: string;
@@ -22,24 +25,43 @@ interface Pair {
 
 export function avroWarnings(proposed: AvroType, earlier: AvroType | undefined): string[] {
   const lines: string[] = [];
-  for (const found of [invalidDefaults(proposed), earlier === undefined ? [] : changedMeanings(proposed, earlier)]) {
+  for (const found of [fieldProblems(proposed), earlier === undefined ? [] : changedMeanings(proposed, earlier)]) {
     for (const line of found) if (lines.push(line) >= MAX_INCOMPATIBILITIES) return lines;
   }
   return lines;
 }
 
 /** The loop also visits types that are added while it runs. */
-function* invalidDefaults(root: AvroType): Generator<string> {
+function* fieldProblems(root: AvroType): Generator<string> {
+  if (hasIgnoredDecimal(root)) yield `value: ${IGNORED_DECIMAL}`;
   const types = new Set([root]);
   for (const type of types) {
     for (const inner of innerTypes(type)) types.add(inner);
     if (type.kind !== 'record') continue;
     for (const field of type.fields) {
-      if (!hasInvalidDefault(field)) continue;
-      const problem = `The default is not a valid ${describeType(field.type)}, so a record that needs it fails.`;
-      yield `${type.name}.${field.name}: ${problem} ${defaultRemedy(field)}`;
+      if (hasIgnoredDecimal(field.type)) yield `${type.name}.${field.name}: ${IGNORED_DECIMAL}`;
+      const problem = defaultProblem(field);
+      if (problem !== undefined) yield `${type.name}.${field.name}: ${problem}`;
     }
   }
+}
+
+function defaultProblem(field: Field): string | undefined {
+  if (hasInvalidDefault(field))
+    return `The default is not a valid ${describeType(field.type)}, so a record that needs it fails. ${defaultRemedy(field)}`;
+  const text = decimalTextInDefault(field);
+  if (text === undefined) return undefined;
+  const remedy = /null/i.test(text)
+    ? 'Write null without quotes.'
+    : String.raw`Write the bytes of the unscaled number, such as "\u0000" for zero.`;
+  return `Avro takes the characters of the default "${clipText(text)}" as the bytes of a decimal, which gives another value. ${remedy}`;
+}
+
+/** Does not look into records, whose fields are reported by their own names. */
+function hasIgnoredDecimal(type: AvroType): boolean {
+  if (type.kind === 'record') return false;
+  if (type.kind !== 'bytes' && type.kind !== 'fixed') return innerTypes(type).some(hasIgnoredDecimal);
+  return type.properties.get('logicalType') === 'decimal' && logicalTypeOf(type) === undefined;
 }
 
 function* changedMeanings(root: AvroType, earlierRoot: AvroType): Generator<string> {

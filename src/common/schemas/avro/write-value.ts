@@ -4,7 +4,7 @@ import { types } from 'node:util';
 import { clipText } from '../../base/text/clip-text.ts';
 import { opaqueTypeOf } from '../opaque-objects.ts';
 import { ValueError } from '../value-error.ts';
-import { defaultOf } from './defaults.ts';
+import { decimalTextInDefault, defaultOf } from './defaults.ts';
 import { checkDepth } from './input.ts';
 import { logicalTypeOf } from './logical-types.ts';
 import { fieldsWriter, type Write } from './record-code.ts';
@@ -23,18 +23,15 @@ import { Fit, fitOf, scalarWriter } from './write-scalar.ts';
 
 type Members = Readonly<Record<string, unknown>>;
 
-/** Per record type. Bounded because property names can come from data. */
-const MAX_REPORTED_FIELDS = 20;
+const FORWARDING_REMEDY = '. To forward values that a newer schema wrote, use avro({ schema }) on the consumer';
 
 /** The functions throw a ValueError for a value that does not match the schema. */
 export class ValueWriters {
   readonly #style: ValueStyle;
-  readonly #onUnknownField: ((message: string) => void) | undefined;
   readonly #records = new Map<RecordType, Write>();
 
-  constructor(style: ValueStyle, onUnknownField?: (message: string) => void) {
+  constructor(style: ValueStyle) {
     this.#style = style;
-    this.#onUnknownField = onUnknownField;
   }
 
   of(type: AvroType): Write {
@@ -57,14 +54,13 @@ export class ValueWriters {
   #record(type: RecordType): Write {
     const logical = logicalTypeOf(type);
     const names = type.fields.map(({ name }) => name);
-    const reported = new Set<string>();
     let writeFields: Write | undefined;
     return (output, value, depth) => {
       const members = membersOf(logical === undefined ? value : logical.write(value));
       if (names.length > 0) checkDepth(depth);
       let position = 0;
       for (const key in members) {
-        if (key !== names[position++] && !type.fieldsByName.has(key)) this.#unknownField(type, members, key, reported);
+        if (key !== names[position++] && !type.fieldsByName.has(key)) this.#rejectUnknown(type, members, key);
       }
       // An Error or a URL can have the fields as non-enumerable properties.
       if (members.constructor !== Object && opaqueTypeOf(members) && !names.some((name) => name in members))
@@ -76,7 +72,11 @@ export class ValueWriters {
 
   #field(field: Field): { name: string; write: Write; writeMissing: Write } {
     const write = this.of(field.type);
+    // A default of only digits may really be meant as bytes: with scale 2, "2" is 0.50.
+    const hasTextDefault = /\D/.test(decimalTextInDefault(field) ?? '');
     const writeMissing: Write = (output, _, depth) => {
+      if (hasTextDefault)
+        throw new ValueError('the field is missing, and its default is text, not the bytes of a decimal');
       if (field.default !== undefined) output.fixed(defaultOf(field));
       else if (isNullable(field.type)) write(output, null, depth);
       else throw new ValueError('the field is missing and has no default');
@@ -84,18 +84,12 @@ export class ValueWriters {
     return { name: field.name, write, writeMissing };
   }
 
-  /**
-   * An unknown field is an error in JSON. Programs only get a warning, because they may pass a larger object on
-   * purpose.
-   */
-  #unknownField(type: RecordType, members: Members, key: string, reported: Set<string>): void {
-    if (reported.has(key) || reported.size >= MAX_REPORTED_FIELDS || !Object.hasOwn(members, key)) return;
-    if (members[key] === undefined || typeof members[key] === 'function') return;
+  /** Methods and undefined properties hold no data. */
+  #rejectUnknown(type: RecordType, members: Members, key: string): void {
+    if (!Object.hasOwn(members, key) || members[key] === undefined || typeof members[key] === 'function') return;
     const names = clipText(type.fields.map(({ name }) => name).join(', '));
-    const problem = `the schema has no field ${JSON.stringify(clipText(key))}`;
-    if (this.#style === 'json') throw new ValueError(`${problem}; it has ${names}`);
-    reported.add(key);
-    this.#onUnknownField?.(`${type.name}: ${problem}, so its value is not sent; it has ${names}`);
+    const remedy = this.#style === 'json' ? '' : FORWARDING_REMEDY;
+    throw new ValueError(`the schema has no field ${JSON.stringify(clipText(key))}; it has ${names}${remedy}`);
   }
 
   /** Also accepts a redundant wrapper, as in Avro's own JSON encoding, and any bare value that matches a branch. */

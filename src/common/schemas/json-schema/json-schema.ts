@@ -18,7 +18,9 @@ import { compareSchemas } from './compare/compare.ts';
 import { Documents } from './documents.ts';
 import { typeScriptOf } from './typescript.ts';
 import { normalizedJson } from './values.ts';
-import { warningsOf } from './warnings.ts';
+import { type UncheckedPattern, uncheckedPatternsOf, warningsOf } from './warnings.ts';
+
+export { PATTERN_REMEDY } from './warnings.ts';
 
 export const jsonSchemaFormat: SchemaFormat<JsonSchema> = {
   type: 'JSON',
@@ -65,6 +67,10 @@ export class JsonSchema implements ParsedSchema {
 
   warnings(checksFormats = false): string[] {
     return warningsOf(this.graph, checksFormats);
+  }
+
+  uncheckedPatterns(): UncheckedPattern[] {
+    return uncheckedPatternsOf(this.graph);
   }
 
   codec(options: CodecOptions & JsonCodecOptions = {}): SchemaCodec {

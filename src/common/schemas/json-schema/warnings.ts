@@ -11,15 +11,28 @@ const MAX_WARNINGS = 20;
 /** The total for all defaults of a schema. */
 const MAX_STEPS = 200_000;
 
-export function warningsOf({ places, ignored }: SchemaGraph, checksFormats: boolean): string[] {
+export const PATTERN_REMEDY = 'Write it without backreferences, inner lookaheads and counts above 1000.';
+
+export interface UncheckedPattern {
+  readonly path: string;
+  readonly source: string;
+}
+
+/** The patterns that validation skips, because they cannot run in linear time. */
+export function uncheckedPatternsOf({ places }: SchemaGraph): UncheckedPattern[] {
+  return places.flatMap(({ node, path }) =>
+    [node.pattern, ...node.patternProperties.map(([each]) => each)].flatMap((pattern) =>
+      pattern === undefined || pattern.canRun ? [] : [{ path, source: pattern.source }],
+    ),
+  );
+}
+
+export function warningsOf(graph: SchemaGraph, checksFormats: boolean): string[] {
+  const { places, ignored } = graph;
   const lines = [...ignored];
+  for (const { path, source } of uncheckedPatternsOf(graph))
+    lines.push(`${clipText(path)}: the pattern ${clipText(source)} is not checked. ${PATTERN_REMEDY}`);
   for (const { node, path } of places) {
-    for (const pattern of [node.pattern, ...node.patternProperties.map(([each]) => each)]) {
-      if (pattern === undefined || pattern.canRun) continue;
-      lines.push(
-        `${clipText(path)}: the pattern ${clipText(pattern.source)} is not checked. Write it without backreferences, inner lookaheads and counts above 1000.`,
-      );
-    }
     if (checksFormats && node.format !== undefined && !STRING_FORMATS.has(node.format)) {
       lines.push(`${clipText(path)}: the format ${clipText(node.format)} is not checked. Add a pattern or bounds.`);
     }

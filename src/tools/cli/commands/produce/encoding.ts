@@ -5,10 +5,12 @@ import type { ProducerRecord } from '../../../../client/producer/producer-record
 import { PartEncoder } from '../../../../client/schemas/record-encoder.ts';
 import { isNotFound } from '../../../../client/schemas/registry-errors.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { visibleLines } from '../../../../common/base/text/visible-text.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { requireRegistry } from '../../connection/open-registry.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { readSchemaFiles } from '../../input/schema-files.ts';
+import { printMessage } from '../../output/output.ts';
 import { parseVersion } from '../schemas/versions.ts';
 
 export interface EncodingOptions extends RegistryFlags {
@@ -47,6 +49,17 @@ export async function openEncoding(
 
 /** Undefined if the options name no schema for this part. */
 export async function openPart(
+  part: Part,
+  cluster: Cluster,
+  topic: string,
+  options: EncodingOptions,
+): Promise<PartEncoder | undefined> {
+  const encoder = await openEncoder(part, cluster, topic, options);
+  for (const line of encoder?.schema.warnings() ?? []) printMessage(visibleLines(`warning: ${line}`));
+  return encoder;
+}
+
+async function openEncoder(
   part: Part,
   cluster: Cluster,
   topic: string,
