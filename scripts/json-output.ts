@@ -613,6 +613,7 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       source: { ...PARTITION, offset: 'number' },
       deliveryCount: 'number?',
       reason: 'string?',
+      stack: 'string?',
       content: 'string?',
       key: 'string?',
       value: 'string?',

@@ -9,6 +9,7 @@ import {
   DELAYED_DELIVERY_CONFIG as DELAYED_DELIVERY,
   DELIVERY_LIMIT_CONFIG,
   isSameValue,
+  NEW_DEAD_LETTER_TOPIC_CONFIGS,
   QUEUE_CONFIG,
   TAKES_DEAD_LETTERS_CONFIG,
 } from '../../common/config-names/queues.ts';
@@ -165,17 +166,16 @@ export class PlainSetup {
   async #prepareDeadLetters(name: string): Promise<boolean> {
     try {
       if (!(await this.#hasPrefix(name))) return false;
-      const configs = { [TAKES_DEAD_LETTERS_CONFIG]: 'true' };
       // Permission to create a topic does not imply permission to describe it.
       const exists = await this.#exists(name).catch((error: unknown) =>
         isDenied(error) ? false : Promise.reject(error),
       );
-      const isNew = !exists && (await this.#create({ name, partitions: 1, configs }));
+      const isNew = !exists && (await this.#create({ name, partitions: 1, configs: NEW_DEAD_LETTER_TOPIC_CONFIGS }));
       if (!isNew) await this.#enable(name, TAKES_DEAD_LETTERS_CONFIG);
       return true;
     } catch (error) {
       if (!isDenied(error)) throw error;
-      const remedy = `Ask an administrator to create the topic with ${TAKES_DEAD_LETTERS_CONFIG}=true and set it as the group's ${DEAD_LETTER_TOPIC_CONFIG}.`;
+      const remedy = `Ask an administrator to create the topic with ${TAKES_DEAD_LETTERS_CONFIG}=true and retention.ms=-1, and set it as the group's ${DEAD_LETTER_TOPIC_CONFIG}.`;
       if (this.#options.deadLetterTopic !== undefined) throw explained(error, 'deadLetterTopic is not usable', remedy);
       this.#cluster.log.warn(
         `queue ${this.#topic} is not authorized to set up the dead-letter topic ${name}, so it may drop failed jobs. ${remedy}`,

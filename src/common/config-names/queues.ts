@@ -3,6 +3,11 @@
 export const QUEUE_CONFIG = 'sluice.queue.enable';
 export const DELAYED_DELIVERY_CONFIG = 'sluice.delayed.delivery.enable';
 export const TAKES_DEAD_LETTERS_CONFIG = 'errors.deadletterqueue.group.enable';
+/** The configs of a dead-letter topic that Sluice creates. Dead jobs are kept until someone handles them. */
+export const NEW_DEAD_LETTER_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
+  [TAKES_DEAD_LETTERS_CONFIG]: 'true',
+  'retention.ms': '-1',
+};
 export const DEAD_LETTER_TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
 export const DELIVERY_LIMIT_CONFIG = 'share.delivery.count.limit';
 export const ATTEMPTS_CONFIG = 'sluice.queue.attempts';

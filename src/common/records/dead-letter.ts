@@ -1,4 +1,4 @@
-/** The headers of a dead-letter record: those from KIP-1191, plus three that Sluice adds. */
+/** The headers of a dead-letter record: those from KIP-1191, plus four that Sluice adds. */
 import { type Int64, parseInt64 } from '../base/bytes/int64.ts';
 import type { Offset } from '../base/units.ts';
 import type { NewHeader } from './builder.ts';
@@ -20,8 +20,10 @@ export interface DeadLetter {
   readonly deliveryCount: number | undefined;
   /** The broker's description of the rejection, or of the attempts running out. */
   readonly message: string | undefined;
-  /** The reason given by the worker. Apache Kafka writes neither this field nor the next two. */
+  /** The reason given by the worker. Apache Kafka writes neither this field nor the next three. */
   readonly reason: string | undefined;
+  /** The stack trace of a job's last failure. */
+  readonly stack: string | undefined;
   readonly content: DeadLetterContent | undefined;
   /** The failed record's timestamp. A recreated topic has different records at the same offsets. */
   readonly timestamp: Int64 | undefined;
@@ -37,6 +39,7 @@ const HEADERS = {
   deliveryCount: `${KAFKA_PREFIX}delivery.count`,
   message: `${KAFKA_PREFIX}message`,
   reason: `${SLUICE_PREFIX}reason`,
+  stack: `${SLUICE_PREFIX}stack`,
   content: `${SLUICE_PREFIX}content`,
   timestamp: `${SLUICE_PREFIX}timestamp`,
 } as const satisfies Record<keyof DeadLetter, string>;
@@ -74,6 +77,7 @@ export function parseDeadLetter(
     deliveryCount: number('deliveryCount'),
     message: text('message'),
     reason: text('reason'),
+    stack: text('stack'),
     content: CONTENTS.find((content) => content === text('content')),
     timestamp: timestamp !== undefined && timestamp >= 0 ? timestamp : undefined,
   };

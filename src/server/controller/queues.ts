@@ -8,6 +8,7 @@ import {
   DELIVERY_LIMIT_CONFIG,
   isQueue,
   isSameValue,
+  NEW_DEAD_LETTER_TOPIC_CONFIGS,
   QUEUE_CONFIG,
   queueGroupDefaults,
   TAKES_DEAD_LETTERS_CONFIG,
@@ -136,7 +137,14 @@ function stepsOf(image: MetadataImage, request: Request, caller: Caller): Step[]
     const named = group.configs.find(({ name }) => name === DEAD_LETTER_TOPIC_CONFIG);
     const name = named?.value ?? ofGroup.get(DEAD_LETTER_TOPIC_CONFIG);
     if (creates && name && !takesDeadLetters(topicConfigsOf(image, name))) {
-      steps.push({ kind: kindOf(name), name, configs: [{ name: TAKES_DEAD_LETTERS_CONFIG, value: 'true' }] });
+      // An existing topic keeps its retention.
+      const configs =
+        kindOf(name) === 'topic' ? { [TAKES_DEAD_LETTERS_CONFIG]: 'true' } : NEW_DEAD_LETTER_TOPIC_CONFIGS;
+      steps.push({
+        kind: kindOf(name),
+        name,
+        configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
+      });
     }
   }
   return steps.filter((step) => step.configs.length > 0);

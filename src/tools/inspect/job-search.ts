@@ -263,7 +263,10 @@ function jobOfDeadLetter({ letter, value, headers }: FoundDeadLetter): StoredJob
     value: value ?? undefined,
     finishedAt: letter.timestamp,
     reason: letter.reason ?? undefined,
-    failures: letter.reason === null ? undefined : [{ attempt: attempts, reason: letter.reason }],
+    failures:
+      letter.reason === null
+        ? undefined
+        : [{ attempt: attempts, reason: letter.reason, ...(letter.stack !== null && { stack: letter.stack }) }],
     headers,
     letter,
   };

@@ -2,6 +2,7 @@
 import { unpooled } from '../../../common/base/bytes/unpooled.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../../common/base/units.ts';
+import { MAX_STACK_LENGTH } from '../../../common/protocol/apis/delivery-failure.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { type DeadLetterContent, parseDeadLetter } from '../../../common/records/dead-letter.ts';
 import { jobIdOf } from '../../../common/records/job-headers.ts';
@@ -47,6 +48,8 @@ export interface ListedDeadLetter {
   readonly deliveryCount: number | null;
   /** The failure reason given by the worker or, if there is none, by the broker. */
   readonly reason: string | null;
+  /** The stack trace of the last failure, if the worker of a queue reported one. */
+  readonly stack: string | null;
   /** Whether the dead letter contains a copy of the record and, if not, why. Not reported by Apache Kafka. */
   readonly content: DeadLetterContent | null;
   /** Key and value are the first 1000 bytes, read as UTF-8. */
@@ -318,6 +321,7 @@ function listed(record: RecordView, group: string, { partition, progress }: Exte
       source: { topic: letter.topic, partition: letter.partition, offset: BigInt(letter.offset) },
       deliveryCount: letter.deliveryCount ?? null,
       reason: (letter.reason || letter.message)?.slice(0, MAX_TEXT_BYTES) ?? null,
+      stack: letter.stack?.slice(0, MAX_STACK_LENGTH) ?? null,
       content: letter.content ?? null,
       key: text(record.key),
       value: text(record.value),

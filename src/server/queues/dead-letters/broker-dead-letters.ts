@@ -3,6 +3,7 @@ import { limitLines, suppressRepeats } from '../../../common/base/logging/limite
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
+import { NEW_DEAD_LETTER_TOPIC_CONFIGS } from '../../../common/config-names/queues.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { plainGroupValue } from '../../config/group-config.ts';
@@ -11,7 +12,7 @@ import { configsOf, RESOURCE_TYPE } from '../../metadata/image.ts';
 import { SHARE_VERSION_FEATURE } from '../../metadata/records.ts';
 import { Leaders, type LeadersDependencies } from '../../replication/routing/leaders.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
-import { ENABLE_CONFIG, findTarget } from './dead-letter-target.ts';
+import { findTarget } from './dead-letter-target.ts';
 import { type DeadLetterSettings, RetryingWriter, type WriterDependencies } from './dead-letter-writer.ts';
 import type { DeadLetters, DeadLetterWriter } from './dead-letters.ts';
 
@@ -77,7 +78,7 @@ export class BrokerDeadLetters implements DeadLetters {
   async #createTopic(name: string): Promise<void> {
     const { config, createTopics } = this.#dependencies;
     const configs = [
-      { name: ENABLE_CONFIG, value: 'true' },
+      ...Object.entries(NEW_DEAD_LETTER_TOPIC_CONFIGS).map(([name, value]) => ({ name, value })),
       { name: 'message.timestamp.type', value: 'CreateTime' },
     ];
     if (config().get('log.cleanup.policy').includes('compact'))

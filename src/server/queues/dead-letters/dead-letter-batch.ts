@@ -64,16 +64,21 @@ export function buildDeadLetters(ranges: Iterable<DeadRange>, rules: BatchRules)
         throw error;
       }
       const content = record === undefined ? 'unavailable' : rules.copiesRecords ? 'copied' : 'omitted';
-      const deadLetterWith = (kind: DeadLetterContent) => deadLetterOf({ range, offset, record, content: kind }, rules);
-      let deadLetter = deadLetterWith(content);
+      const deadLetterWith = (kind: DeadLetterContent, stack: string | undefined) =>
+        deadLetterOf({ range, offset, record, content: kind, stack }, rules);
+      let deadLetter = deadLetterWith(content, range.stack);
       if (writer.bytes + maxRecordBytesOf(deadLetter) > limitBytes) {
         if (writer.count > 0) return finish();
-        const alone = content === 'copied' ? buildAlone(deadLetter, rules) : undefined;
-        if (alone !== undefined) return { bytes: alone, count: 1, incomplete };
-        if (content === 'copied') {
-          deadLetter = deadLetterWith('too-large');
-          incomplete.push({ offset, content: 'too-large' });
+        // A redrive needs the record, so the stack trace is the first thing to leave out.
+        const stacks = new Set([range.stack, undefined]);
+        for (const stack of content === 'copied' ? stacks : []) {
+          const alone = buildAlone(deadLetterWith(content, stack), rules);
+          if (alone !== undefined) return { bytes: alone, count: 1, incomplete };
         }
+        const kind = content === 'copied' ? 'too-large' : content;
+        if (kind === 'too-large') incomplete.push({ offset, content: kind });
+        deadLetter = deadLetterWith(kind, range.stack);
+        if (writer.bytes + maxRecordBytesOf(deadLetter) > limitBytes) deadLetter = deadLetterWith(kind, undefined);
       }
       if (content === 'unavailable') incomplete.push({ offset, content });
       writer.append(deadLetter.timestamp, deadLetter.key, deadLetter.value, deadLetter.headers);
@@ -87,10 +92,14 @@ interface Failed {
   readonly offset: Offset;
   readonly record: RecordView | undefined;
   readonly content: DeadLetterContent;
+  readonly stack: string | undefined;
 }
 
 /** A dead letter is timestamped with the current time, so that retention is measured from the failure. */
-function deadLetterOf({ range, offset, record, content }: Failed, { groupId, source, nowMs }: BatchRules): NewRecord {
+function deadLetterOf(
+  { range, offset, record, content, stack }: Failed,
+  { groupId, source, nowMs }: BatchRules,
+): NewRecord {
   const headers = deadLetterHeaders({
     topic: source.topic,
     partition: source.partition,
@@ -99,6 +108,7 @@ function deadLetterOf({ range, offset, record, content }: Failed, { groupId, sou
     deliveryCount: range.deliveryCount,
     message: MESSAGES[range.cause],
     reason: range.reason || undefined,
+    stack,
     content,
     timestamp: record && exactTimestampOf(record),
   });

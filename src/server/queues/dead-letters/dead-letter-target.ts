@@ -10,7 +10,7 @@ import { schemaDemandsOf } from '../../config/schema-demand.ts';
 import { resolveTopicConfig } from '../../config/topic-config.ts';
 import { type MetadataImage, NO_LEADER, topicConfigsOf } from '../../metadata/image.ts';
 
-export const ENABLE_CONFIG = 'errors.deadletterqueue.group.enable';
+const ENABLE_CONFIG = 'errors.deadletterqueue.group.enable';
 
 export interface DeadLetterTarget {
   readonly kind: 'partition';

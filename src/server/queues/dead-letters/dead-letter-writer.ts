@@ -73,10 +73,10 @@ export class RetryingWriter implements DeadLetterWriter {
     this.#dependencies = dependencies;
   }
 
-  write({ firstOffset, lastOffset, deliveryCount, cause, reason, quota }: DeadRange): Promise<boolean> {
+  write({ firstOffset, lastOffset, deliveryCount, cause, reason, stack, quota }: DeadRange): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false);
     return new Promise((resolve) => {
-      this.#waiting.push({ firstOffset, lastOffset, deliveryCount, cause, reason, quota, resolve });
+      this.#waiting.push({ firstOffset, lastOffset, deliveryCount, cause, reason, stack, quota, resolve });
       if (!this.#isRunning) void this.#run();
     });
   }

@@ -35,6 +35,8 @@ export interface DeadRange {
   readonly cause: 'rejected' | 'delivery-limit';
   /** The reason that the worker reported for the last failure. */
   readonly reason?: string | undefined;
+  /** The stack trace of the last failure. Only queues have it. */
+  readonly stack?: string | undefined;
   /** The quota of the member that ended the last delivery. Undefined after a lock expiration or a leader change. */
   readonly quota?: ByteQuota | undefined;
 }

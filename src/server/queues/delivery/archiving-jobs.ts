@@ -17,7 +17,7 @@ interface Dependencies {
   readonly onDead: () => void;
 }
 
-type Cause = Pick<DeadRange, 'cause' | 'reason' | 'quota'>;
+type Cause = Pick<DeadRange, 'cause' | 'reason' | 'stack' | 'quota'>;
 
 /** For jobs beyond this limit, only the offsets are kept in memory. */
 const MAX_DEAD_LETTERS_IN_ROUND = 1000;
@@ -79,13 +79,14 @@ export class ArchivingJobs {
     if (row?.state !== JobState.archiving) return undefined;
     const cause = known?.cause ?? (row.attempts >= maxAttemptsOf(row, settings()) ? 'delivery-limit' : 'rejected');
     // A dead letter without a reason is better than no dead letter.
-    const reason = (known ?? (await table.details(offset).catch(() => undefined)))?.reason;
+    const failure = known ?? (await table.details(offset).catch(() => undefined));
     return {
       firstOffset: offset,
       lastOffset: offset,
       deliveryCount: row.attempts,
       cause,
-      reason,
+      reason: failure?.reason,
+      stack: failure?.stack,
       quota: known?.quota ?? this.#overflowQuota,
     };
   }

@@ -196,10 +196,10 @@ export class JobDeliveries {
 
   readonly #end = (row: JobRow, ending: Ending, details: JobDetails | undefined): void => {
     const { offset } = row;
-    const { kind, reason, quota } = ending;
+    const { kind, reason, stack, quota } = ending;
     const nowMs = this.#time.wallMs();
     const change = changeFor(row, ending, this.#settings(), nowMs);
-    if (ending.stack !== undefined) change.stack = ending.stack;
+    if (stack !== undefined) change.stack = stack;
     if (details?.progress !== undefined) change.progress = details.progress;
     if (details?.result !== undefined && kind === 'accepted') change.result = details.result;
     if (kind === 'released' || kind === 'rejected' || kind === 'unacknowledged') {
@@ -208,7 +208,13 @@ export class JobDeliveries {
     if (change.state === JobState.archiving) {
       this.history.dead++;
       if (!this.#hasDeadLetters()) change.state = JobState.dead;
-      else this.archiving.add(offset, { cause: kind === 'rejected' ? 'rejected' : 'delivery-limit', reason, quota });
+      else
+        this.archiving.add(offset, {
+          cause: kind === 'rejected' ? 'rejected' : 'delivery-limit',
+          reason,
+          stack,
+          quota,
+        });
     }
     this.table.change(offset, change);
     if (this.#isClosed) return;

@@ -13,7 +13,7 @@ import type { RecordCursor } from '../../../common/records/record-cursor.ts';
 import { loadBatches } from '../../replication/reads/load-batches.ts';
 import type { LedgerParts } from './ledger-parts.ts';
 import type { JobDetails } from './ledger-types.ts';
-import { DETAILS, type Table } from './table.ts';
+import { DETAILS, type Detail, type Table } from './table.ts';
 
 const MAX_BYTES_IN_TURN = 2 ** 20;
 
@@ -57,6 +57,7 @@ export class JobReader {
         if (change !== undefined) Object.assign(details, { [detail]: change[detail] });
         // An empty result means that the result was not retained.
         else if (detail === 'result') details.result = Buffer.alloc(0);
+        if (detail === 'reason' && change?.stack) details.stack = change.stack;
       }
       return details;
     };
@@ -79,7 +80,7 @@ export class JobReader {
   }
 
   async #changeWith(
-    detail: keyof JobDetails,
+    detail: Detail,
     table: Table,
     offset: Offset,
     stateRecordOffset: Offset,

@@ -13,6 +13,8 @@ export interface Holder {
 /** Details are kept only on disk. A detail that a change omits keeps its previous value. */
 export interface JobDetails {
   reason?: string | undefined;
+  /** Persisted together with `reason`. */
+  stack?: string | undefined;
   progress?: Buffer | undefined;
   result?: Buffer | undefined;
 }
@@ -29,10 +31,7 @@ export interface JobStatus {
   holder?: Holder | undefined;
 }
 
-export interface JobChange extends JobStatus, JobDetails {
-  /** Persisted together with `reason`. */
-  stack?: string | undefined;
-}
+export interface JobChange extends JobStatus, JobDetails {}
 
 export interface JobRow extends Readonly<JobStatus> {
   readonly offset: Offset;

@@ -15,6 +15,7 @@ export interface TableOwner {
 }
 
 export const DETAILS = ['reason', 'progress', 'result'] as const;
+export type Detail = (typeof DETAILS)[number];
 export const WAITING: JobStatus = { state: JobState.waiting, attempts: 0, losses: 0, timeMs: 0 };
 /** How long a finished job's ID is retained, space permitting, to deduplicate client retries. */
 const RETRY_WINDOW_MS = 120_000;
@@ -189,7 +190,7 @@ export class Table implements JobTable {
   }
 
   /** The offset of the state record that holds the detail, or 0 if there is none. */
-  stateRecordWith(detail: keyof JobDetails, offset: Offset): Offset {
+  stateRecordWith(detail: Detail, offset: Offset): Offset {
     return this.#rows.seek(offset) ? this.#rows.get(Column[detail]) : 0;
   }
 

@@ -39,7 +39,7 @@ import { checkFeatures, checkSilentBrokerLimits, findInterruptedRebuilds } from 
 import type { Finding, Findings } from './findings.ts';
 import { checkGroups, checkLagTrends } from './group-checks.ts';
 import { checkMirrors } from './mirror-checks.ts';
-import { checkQueues } from './queue-checks.ts';
+import { checkDeadLetterRetention, checkQueues } from './queue-checks.ts';
 import { checkController, checkObservers } from './quorum-checks.ts';
 import { checkSchemasTopic } from './registry-checks.ts';
 import { readReplicaPlacement } from './replication-checks.ts';
@@ -179,6 +179,7 @@ export async function checkCluster(
     if (topics.includes(TRANSACTION_STATE_TOPIC) && silent.size === 0)
       checks.push(['hanging-transaction', () => checkHangingTransactions(cluster, topics, findings)]);
     checks.push(['dead-letters', () => checkQueues(cluster, brokers, findings)]);
+    checks.push(['dead-letter-retention', () => checkDeadLetterRetention(admin, topics, findings)]);
     checks.push(['schemas', () => checkSchemasTopic(admin, { state, brokers }, findings)]);
     checks.push(['tier-uploads', () => checkTier(cluster, brokers, findings)]);
     // The mirror coordinator queries every leader, so this check needs all brokers to respond.

@@ -86,7 +86,8 @@ async function readDeadLetters({ params, query, cluster, schemas, signal }: ApiR
   return {
     topic: list.topic,
     letters: list.letters.map((deadLetter) => {
-      const { source, offset, ...rest } = deadLetter;
+      // The job's page shows the stack trace.
+      const { source, offset, stack: _stack, ...rest } = deadLetter;
       const { key, value } = decoded.get(deadLetter) ?? {};
       return {
         ...rest,
