@@ -43,7 +43,8 @@ function startService(brokers: string, topic: string, afterCommit: (value: strin
         async () => assert.deepEqual([consumer.health().state, consumer.assignment.length], ['idle', 2]),
         PATIENCE,
       ),
-    stop: () => client.close().then(() => running),
+    running,
+    stop: () => client.close(),
   };
 }
 
@@ -64,9 +65,11 @@ for (const [name, start] of Object.entries(BROKERS)) {
       if (value === 'failing') throw new Error('the database is down');
     });
     await first.whenReady();
+    const ended = assert.rejects(first.running, { code: 'FAILED_AFTER_COMMIT', message: /has moved back/ });
     await send(0, 'done');
     await send(0, 'failing');
-    await eventually(async () => assert.ok(seen.includes('failing')), PATIENCE);
+    await ended;
+    assert.deepEqual(seen, ['done', 'failing']);
     await first.stop();
 
     await send(1, 'quiet');
@@ -75,5 +78,6 @@ for (const [name, start] of Object.entries(BROKERS)) {
     await eventually(async () => assert.deepEqual(rows.toSorted(), ['failing', 'quiet']), PATIENCE).finally(
       second.stop,
     );
+    await second.running;
   });
 }

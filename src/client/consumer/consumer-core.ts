@@ -155,7 +155,6 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
       assigned: this.#assigned,
       delivery: this.#delivery,
       offsetManager: this.#offsetManager,
-      log: cluster.log,
       assignmentManager: this.#assignmentManager,
       seekToCheckpoint: (assigned) => this.#seekToCheckpoint(assigned),
     });
@@ -752,11 +751,10 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
       const message = 'the consumer auto-commits offsets, which would include those of aborted transactions';
       throw new UnsafeTransactionError('INVALID_OPTION', message, { remedy: 'Set autoCommit to false.' });
     }
-    this.handlerInput.onTransactionOutsideCall();
+    this.handlerInput.checkOffsetsOutsideCall();
     try {
       // The coordinator would accept a commit that omits the lost partitions.
       if (this.#assigned.hasLostOpenRecords) throw this.#offsetManager.partitionsLost();
-      if (this.handlerInput.rewindIfDropped(this.#assigned.all)) throw outputDropped();
       return this.#offsetManager.forTransaction(this.#delivery.deliveredOffsets());
     } catch (error) {
       this.rewind();
@@ -808,16 +806,16 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   }
 
   /** Seeks back to the `checkpoint` of each partition: its start position, or the end of the last transaction. */
-  rewind(reason?: unknown): void {
+  rewind(): void {
     this.#assigned.closeRecords();
-    for (const assigned of this.#assigned.all) this.#seekToCheckpoint(assigned, reason);
+    for (const assigned of this.#assigned.all) this.#seekToCheckpoint(assigned);
   }
 
-  #seekToCheckpoint(assigned: AssignedPartition, reason?: unknown): void {
+  #seekToCheckpoint(assigned: AssignedPartition): void {
     const { checkpoint, delivered, position } = assigned.progress;
     // A partition without a position is waiting for the outcome of an earlier transaction, which may be past the checkpoint.
     if (position === undefined || delivered === checkpoint) return;
-    this.handled.markRewound(assigned, reason);
+    this.handled.markRewound(assigned);
     if (!assigned.isRevoked) this.seek(assigned, checkpoint, { inReadLog: true });
   }
 
@@ -930,11 +928,6 @@ function subscriptionTo(
 
 function usageError(code: SluiceErrorCode, message: string, remedy: string): SluiceError {
   return new SluiceError(code, message, { remedy });
-}
-
-function outputDropped(): SluiceError {
-  const message = 'an earlier transaction for the same records has failed, so the consumer delivers them again';
-  return new SluiceError('TRANSACTION_ABORTED', message, { retriable: true });
 }
 
 function mixedAssignment(): SluiceError {

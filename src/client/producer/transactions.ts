@@ -5,9 +5,13 @@ import { SluiceError } from '../../common/base/errors.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { errorChain } from '../base/describe-error.ts';
 import { aborted, clientClosed, mayRetry } from '../base/errors.ts';
-import type { CallingHandler, Culprit } from '../cluster/calling-handler.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { ConsumedOffsets, TransactionalConsumer } from '../cluster/transactional-consumer.ts';
+import type {
+  CallingHandler,
+  ConsumedOffsets,
+  Culprit,
+  TransactionalConsumer,
+} from '../cluster/transactional-consumer.ts';
 import type { Sender } from './sender.ts';
 import { TransactionSession } from './transaction-session.ts';
 
@@ -66,6 +70,8 @@ export class Transactions {
   #failure: SluiceError | undefined;
   /** The handler whose transaction is in progress. */
   #handler: CallingHandler | undefined;
+  /** Whether a transaction outside any handler has failed since the last one in a handler began. */
+  #hasStrayFailure = false;
   #isUsed = false;
   #isAbandoned = false;
   readonly #waitingForIdle: (() => void)[] = [];
@@ -153,28 +159,41 @@ export class Transactions {
     return result;
   }
 
-  /** Like `run`, but concurrent handlers take turns, and the handler's loop learns why the transaction has failed. */
-  async runInHandler<T>(handler: CallingHandler, run: () => Promise<T>): Promise<T> {
-    handler.onTransactionStarted();
-    while (this.#isTurnOfAnother(handler)) await withTimeout(this.#clock, this.timeoutMs, this.whenIdle()!);
-    if (this.#state === 'idle' && !this.#isAbandoned) this.#handler = handler;
+  /** Like `run`, for an application's transaction. Concurrent handlers take turns, and learn how their transaction has ended. */
+  async runFor<T>(handler: CallingHandler | undefined, run: () => Promise<T>): Promise<T> {
+    handler?.onTransactionStarted();
+    while (handler !== undefined && this.#isTurnOfAnother(handler))
+      await withTimeout(this.#clock, this.timeoutMs, this.whenIdle()!);
+    const isFree = this.#state === 'idle' && !this.#isAbandoned;
+    if (isFree) this.#handler = handler;
+    if (handler !== undefined && this.#hasStrayFailure) {
+      this.#hasStrayFailure = false;
+      handler.onStrayFailure();
+    }
     let beganMs: number | undefined;
     try {
-      return await this.run(() => {
+      const result = await this.run(() => {
         beganMs = this.#beganMs;
         return run();
       });
+      handler?.onTransactionEnded();
+      return result;
     } catch (error) {
-      handler.onTransactionFailed(error, this.#culpritOf(error, beganMs));
+      this.#hasStrayFailure ||= isFree && handler === undefined;
+      handler?.onTransactionEnded({ error, culprit: this.#culpritOf(error, beganMs) });
       throw error;
     }
   }
 
-  /** A transaction that a failed call has left behind may never end, so it keeps its turn only until it times out. */
+  /**
+   * A transaction that a failed call has left behind may never end, so it keeps its turn only until it times out. Work that
+   * outlives a successful call is no longer part of the handler.
+   */
   #isTurnOfAnother(handler: CallingHandler): boolean {
     const other = this.#handler;
-    if (other === undefined || other === handler || (other.hasResolved && !other.hasRejected)) return false;
-    return other.isRunning || !this.isOpen || this.#clock.monotonicMs() - this.#beganMs < this.timeoutMs;
+    if (other === undefined || other === handler || other.status === 'returned' || handler.status === 'returned')
+      return false;
+    return other.status === 'running' || !this.isOpen || this.#clock.monotonicMs() - this.#beganMs < this.timeoutMs;
   }
 
   #culpritOf(error: unknown, beganMs: number | undefined): Culprit {
@@ -274,7 +293,7 @@ export class Transactions {
       // In-flight records belong to the transaction and must not arrive after it ends.
       await this.#flush().catch(() => undefined);
       if (this.#delayedOffsets !== undefined) await this.#delayedOffsets;
-      for (const consumer of this.#consumed.keys()) consumer.rewind(reason);
+      for (const consumer of this.#consumed.keys()) consumer.rewind();
       if (this.#isUsed) await this.#session.abort();
       const code = this.#failure?.code;
       if (code !== 'INVALID_PRODUCER_EPOCH' && code !== 'INVALID_PRODUCER_ID_MAPPING') return;
@@ -311,7 +330,7 @@ export class Transactions {
   /** Commits the offsets of everything that the consumer has delivered, together with the records of the transaction. */
   async commitOffsets(consumer: TransactionalConsumer): Promise<void> {
     this.checkOpen();
-    const consumed = consumer.consumedOffsets();
+    const consumed = consumer.consumedOffsets(this);
     this.#consumed.set(consumer, consumed);
     // The coordinator rejects EndTxn for a transaction that it does not know.
     if (consumed.offsets.length === 0) return;

@@ -38,6 +38,7 @@ import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { OpenTelemetry } from '../telemetry/open-telemetry.ts';
 import { consumerMetrics } from '../telemetry/standard-metrics.ts';
 import { type BatchHandler, type RecordHandler, runBatches, runRecords } from './handler-runner.ts';
+import { HandlerCall } from './run/handler-call.ts';
 import { type RunBatchesOptions, type RunOptions, runBatchesOptions, runOptions } from './run/run-options.ts';
 import { setTransactionalConsumer } from './transactional-consumers.ts';
 
@@ -274,12 +275,13 @@ export class Consumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>, Asyn
    * Commits the given offsets. With no arguments, commits all processed records plus a loop's current record or batch.
    * When called from a `run` handler, it never commits past a record that another handler is processing. Rejects with
    * the broker's error on failure, but retries briefly during a cooperative rebalance. Call it before `close`, which gives up the
-   * partitions.
+   * partitions. Calling it while the handler's own transaction is open ends the loop: use `transaction.commitOffsets` there.
    */
   commit(points?: readonly CommitPoint[]): Promise<void>;
   async commit(points?: readonly CommitPoint[], unsupported?: unknown): Promise<void> {
     for (const argument of [points, unsupported]) rejectDryRun('commit', argument);
     checked('points', points, commitPoints);
+    HandlerCall.find(this.#consumer)?.checkManualCommit();
     await this.#consumer.commit(
       points?.map((each, index) => ({ ...each, offset: toPosition(`points[${index}].offset`, each.offset) })),
     );

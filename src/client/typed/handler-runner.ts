@@ -15,6 +15,8 @@ import type { ConsumerCore } from '../consumer/consumer-core.ts';
 import type { ReceivedRecord } from '../consumer/delivery/received-record.ts';
 import type { HandedOver } from '../consumer/delivery/record-delivery.ts';
 import type { HandledRecord } from '../consumer/handlers/handled-records.ts';
+import { allowRecordsUpTo } from '../producer/options.ts';
+import { ProducerCore } from '../producer/producer-core.ts';
 import { BatchCopies } from './run/batch-copies.ts';
 import { BatchTask } from './run/batch-task.ts';
 import { HandlerCall } from './run/handler-call.ts';
@@ -100,7 +102,18 @@ class HandlerRunner<K, V, Input> {
     this.#isByKey = options.order === 'key';
     const isLoopEnding = (): boolean => this.#isLoopOver || this.#failure !== undefined;
     this.#processor = new TaskProcessor(
-      { ...parts, isLoopEnding, onTransientFailure: this.#startKeyQueuesSoon },
+      {
+        ...parts,
+        isLoopEnding,
+        onTransientFailure: this.#startKeyQueuesSoon,
+        createProducer: (compression, maxBytes) =>
+          new ProducerCore(parts.cluster, {
+            ...allowRecordsUpTo(maxBytes),
+            bufferBytes: maxBytes,
+            compression,
+            lingerMs: 0,
+          }),
+      },
       options,
     );
     if (this.#isByKey) this.#leadLimit = new LeadLimit(parts.consumer.handled);
@@ -117,7 +130,8 @@ class HandlerRunner<K, V, Input> {
       this.#processor.scheduler.wakeAll();
       this.#startKeyQueuesSoon();
     };
-    this.#consumer.handlerInput.parallelism = concurrency === 1 ? 'none' : this.#isByKey ? 'keys' : 'partitions';
+    const parallelism = concurrency === 1 ? 'none' : this.#isByKey ? 'keys' : 'partitions';
+    this.#consumer.handlerInput.onLoopStarted(parallelism, (error) => this.#fail(error));
     handled.findCaller = () => this.#findCaller();
     try {
       for await (const next of this.#consumer.recordsForHandlers(
@@ -137,6 +151,7 @@ class HandlerRunner<K, V, Input> {
       this.#isLoopOver = true;
       this.#startKeyQueues();
       while (this.#running > 0 && !handled.isAbandoned) await this.#nextChange();
+      this.#consumer.handlerInput.onLoopEnded();
       this.#consumer.stillWorking();
       await this.#processor.close();
     }
@@ -145,8 +160,13 @@ class HandlerRunner<K, V, Input> {
     throw this.#failure.error;
   }
 
+  #fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.#consumer.wakeLoop();
+  }
+
   #findCaller(): HandledRecord | undefined {
-    if (this.#consumer.commitsManually) return HandlerCall.recordOf(this.#consumer);
+    if (this.#consumer.commitsManually) return HandlerCall.find(this.#consumer)?.record;
     if (this.#concurrency > 1) return undefined;
     return [...this.#consumer.handled.active].find(({ state }) => state.phase === 'running');
   }
@@ -247,8 +267,7 @@ class HandlerRunner<K, V, Input> {
       }
     } catch (error) {
       consumer.handled.giveUp(handled);
-      this.#failure ??= { error };
-      consumer.wakeLoop();
+      this.#fail(error);
     }
     // The next record of the key queue starts without passing through the consumer's loop.
     if (queue.waiting.length > 0 && consumer.budget.isSpent()) await consumer.budget.yield();

@@ -23,8 +23,9 @@ import { type Serializer, serialized, serializer } from '../base/serializers.ts'
 import { type Closable, HANDLER_TIMEOUT_MS, Shutdown } from '../base/shutdown.ts';
 import { knownOptions, rejectDryRun, rejectUnknownOptions } from '../base/unknown-options.ts';
 import { withJson } from '../base/with-json.ts';
-import { type CallingHandler, callingHandler } from '../cluster/calling-handler.ts';
+import { callingHandler } from '../cluster/calling-handler.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import type { CallingHandler } from '../cluster/transactional-consumer.ts';
 import type { ReceivedBatch } from '../consumer/delivery/received-batch.ts';
 import type { ProducerOptions } from '../producer/options.ts';
 import {
@@ -101,7 +102,8 @@ export interface Transaction<K, V> {
    * Commits the offsets of all records the consumer has delivered, including the current record or batch. Requires
    * `autoCommit: false` on the consumer. If the transaction later aborts, these records are redelivered.
    *
-   * In a handler of `run` or `runBatches`, it commits only that handler's records, and the handler's retries redeliver them.
+   * While `run` or `runBatches` is active, it commits only the calling handler's records. Each call may commit them once, while it
+   * is running: offsets from a timer, or from a second transaction after the commit, end the loop with an error.
    */
   commitOffsets(consumer: Consumer<unknown, unknown>): Promise<void>;
 }
@@ -297,11 +299,10 @@ export class Producer<K, V> implements AsyncDisposable {
    */
   async transaction<T>(run: (transaction: Transaction<K, V>) => Promise<T> | T): Promise<T> {
     checked('run', run, aFunction);
-    const { transactions } = this.#producer;
     const handler = callingHandler();
-    if (handler === undefined) return transactions.run(() => this.#withDeferred(() => run(this.#openTransaction())));
-    return transactions.runInHandler(handler, () =>
-      this.#withDeferred(() => handler.unlessAbandoned(run(this.#openTransaction(handler)))),
+    const work = (): Promise<T> | T => run(this.#openTransaction(handler));
+    return this.#producer.transactions.runFor(handler, () =>
+      this.#withDeferred(() => (handler === undefined ? work() : handler.supervise(work))),
     );
   }
 

@@ -59,7 +59,6 @@ export class PartitionProgress {
   /** The offsets without records that `delivered` has most recently skipped. */
   #gap = { first: UNKNOWN, next: UNKNOWN };
   #hasOpenRecords = false;
-  #needsRewind = false;
   #unconfirmed: (Delivered & { readonly hasFailed?: true }) | undefined;
 
   constructor({ topic, partition }: TopicPartition) {
@@ -104,11 +103,6 @@ export class PartitionProgress {
     return this.#delivered === this.#gap.next ? this.#gap.first : this.#delivered;
   }
 
-  /** Whether the application may have dropped the output of processed records, so that no transaction may commit them. */
-  get needsRewind(): boolean {
-    return this.#needsRewind;
-  }
-
   /**
    * The record or batch on which the last loop ended. The next loop starts with it, unless an explicit commit shows that it
    * was processed. If a handler failed on it, the commit must specify its offset.
@@ -123,7 +117,6 @@ export class PartitionProgress {
     this.refetchFrom(position, { hasUnfinished: false });
     this.epochs.add(position.epoch, position.next - 1);
     this.#checkpoint = position.next;
-    this.#needsRewind = false;
   }
 
   /** Replaces the fetch position, and keeps the checkpoint. */
@@ -144,7 +137,6 @@ export class PartitionProgress {
   onReset(to: Reset): void {
     this.#set(to.offset, to.offset, to.epoch);
     this.#checkpoint = to.offset;
-    this.#needsRewind = false;
     this.#requested = UNKNOWN;
     this.#unconfirmed = undefined;
     // The committed offset belongs to records that are gone, so reaching the same offset again needs another commit.
@@ -275,13 +267,8 @@ export class PartitionProgress {
     this.#checkpoint = offset;
   }
 
-  onOutputDropped(): void {
-    this.#needsRewind = true;
-  }
-
   /** The transaction of all delivered records has ended. */
   closeRecords(): void {
-    this.#needsRewind = false;
     this.#hasOpenRecords = false;
   }
 

@@ -49,8 +49,8 @@ interface Window {
   givenUp: number;
   firstGivenUp: Offset;
   lastStarted: Offset;
-  /** Set if these records are delivered again because a transaction has failed. */
-  rewound: { readonly reason: unknown } | undefined;
+  /** Whether these records are delivered again because a transaction has failed. */
+  isRewound: boolean;
 }
 
 export class HandledRecord {
@@ -105,7 +105,7 @@ export class HandledRecord {
   }
 
   get isRewound(): boolean {
-    return this.window.rewound !== undefined;
+    return this.window.isRewound;
   }
 
   /** Whether another member may process the record already, or soon. */
@@ -327,9 +327,9 @@ export class HandledRecords {
   }
 
   /** Call before the partition returns to its checkpoint. */
-  markRewound(assigned: AssignedPartition, reason: unknown): void {
+  markRewound(assigned: AssignedPartition): void {
     const window = this.#windows.get(assigned);
-    if (window !== undefined) window.rewound = { reason };
+    if (window !== undefined) window.isRewound = true;
   }
 
   /** The calling handler's record, if committing it would not skip another unfinished record. */
@@ -416,6 +416,6 @@ function emptyWindow(assigned: AssignedPartition, position: ReadPosition, maxWai
     givenUp: 0,
     firstGivenUp: Infinity,
     lastStarted: -1,
-    rewound: undefined,
+    isRewound: false,
   };
 }

@@ -1,7 +1,5 @@
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { Offset } from '../../../common/base/units.ts';
-import type { ClientLog } from '../../base/client-log.ts';
-import { type CallingHandler, handlerContext } from '../../cluster/calling-handler.ts';
 import type { OffsetToCommit } from '../../cluster/committed-offsets.ts';
 import type { ConsumedOffsets } from '../../cluster/transactional-consumer.ts';
 import type { AssignedPartition } from '../assignment/assigned-partition.ts';
@@ -12,17 +10,12 @@ import { StartCommits } from '../commits/start-commits.ts';
 import type { RecordDelivery } from '../delivery/record-delivery.ts';
 import type { ReadPosition } from '../fetching/read-position.ts';
 import type { HandledRecord } from './handled-records.ts';
-import type { Failures } from './handler-state.ts';
-import { Redelivery } from './redelivery.ts';
-import { UnsafeTransactionError } from './unsafe-transaction-error.ts';
-
-/** A poison record in a handler's buffer fails every later transaction, which would dead-letter the rest of the topic. */
-const MAX_DEAD_LETTER_REWINDS = 100;
+import { MAX_DEAD_LETTERS, MAX_DELIVERIES_WITH_DEAD_LETTERS, Redelivery } from './redelivery.ts';
+import { offsetsOutsideCall, UnsafeTransactionError } from './unsafe-transaction-error.ts';
 
 export interface HandlerInputParts {
   readonly assigned: AssignedPartitions;
   readonly delivery: Pick<RecordDelivery<unknown>, 'handled' | 'deliveredOffsets'>;
-  readonly log: ClientLog;
   readonly offsetManager: OffsetManager;
   readonly assignmentManager: AssignmentManager;
   readonly seekToCheckpoint: (assigned: AssignedPartition) => void;
@@ -40,22 +33,25 @@ export interface InputOffsets extends ConsumedOffsets {
  * The offsets that a handler's transaction commits: those of the current call, and of the records that the same handler has
  * finished without a transaction, because it has skipped or buffered them. Concurrent handlers own one partition each. A
  * sole handler owns them all.
+ *
+ * Only the handler knows whether it has skipped or buffered such records, and whether a failure has emptied its buffer. So after
+ * any failure they count as *dropped*, and no transaction commits them until a rewind has redelivered them. Dropping does not
+ * rewind, because a handler that never commits in a transaction must not see its records again.
  */
 export class HandlerInput {
-  /** Set by each loop. */
-  parallelism: Parallelism = 'none';
   readonly #parts: HandlerInputParts;
   readonly #startCommits: StartCommits;
+  #parallelism: Parallelism = 'none';
+  /** Set while `run` or `runBatches` is active. */
+  #loop: { readonly end: (error: SluiceError) => void; violation?: SluiceError } | undefined;
   /** The offset after the last record that was finished without a transaction. */
   readonly #finished = new Map<AssignedPartition, Offset>();
-  /** Whether another member may process such records again. */
+  /** The offset after the last dropped record. */
+  readonly #dropped = new WeakMap<AssignedPartition, Offset>();
+  /** Whether another member may process finished records again. */
   #hasLostFinished = false;
   #usesTransactions = false;
-  #commitsOutsideCalls = false;
-  /** An interval starts all its transactions from the same call. */
-  readonly #warnedAbout = new WeakSet<CallingHandler>();
-  /** The failures of each partition's record that `rewindForRetry` delivers again. */
-  readonly #retries = new WeakMap<AssignedPartition, { readonly offset: Offset; readonly failures: Failures }>();
+  #commitsInTransactions = false;
   /** Only `rewind` carries an entry over to the next position, so a seek or a reassignment delivers every record. */
   readonly #redeliveries = new WeakMap<ReadPosition, Redelivery>();
 
@@ -64,23 +60,56 @@ export class HandlerInput {
     this.#startCommits = new StartCommits(parts.assigned, parts.offsetManager);
   }
 
+  onLoopStarted(parallelism: Parallelism, end: (error: SluiceError) => void): void {
+    this.#parallelism = parallelism;
+    this.#loop = { end };
+  }
+
+  onLoopEnded(): void {
+    if (this.violation !== undefined) this.#rewindIfDropped();
+    this.#loop = undefined;
+  }
+
+  /** The unsupported use of transactions that is ending the loop. */
+  get violation(): SluiceError | undefined {
+    return this.#loop?.violation;
+  }
+
+  /** Ends the loop, even if the application catches the returned error. */
+  reject(error: SluiceError): SluiceError {
+    if (this.#loop === undefined) return error;
+    for (const each of this.#parts.assigned.all) this.#dropped.set(each, each.progress.delivered);
+    this.#loop.violation ??= error;
+    this.#loop.end(error);
+    return error;
+  }
+
+  /** Throws unless a transaction may commit all delivered records, as it does in a `for await` loop. */
+  checkOffsetsOutsideCall(): void {
+    if (this.#loop !== undefined) throw this.reject(offsetsOutsideCall());
+    if (this.#usesTransactions && this.#rewindIfDropped()) throw outputDropped();
+  }
+
   onTransactionStarted(): void {
     this.#usesTransactions = true;
   }
 
-  onTransactionOutsideCall(): void {
-    this.#commitsOutsideCalls = true;
-    const call = handlerContext().current;
-    if (!call?.hasRejected || this.#warnedAbout.has(call)) return;
-    this.#warnedAbout.add(call);
-    this.#parts.log.warn(
-      'a transaction was started by a failed call whose retry has returned. It can commit, because a timer may be flushing a buffer. If the call has timed out instead, its output is unwanted: cancel its work on a timeout.',
-    );
+  /** Work that has outlived its call may also have taken the records of a running call from the buffer. */
+  drop(record: HandledRecord, { includesRunning = false } = {}): void {
+    for (const each of this.#partitionsOf(record)) {
+      const next = includesRunning ? each.progress.delivered : (this.#finished.get(each) ?? -1);
+      this.#dropped.set(each, Math.max(next, this.#dropped.get(each) ?? -1));
+    }
   }
 
-  /** False if all transactions have belonged to calls. A late one is then the work of a call that has timed out, not a timer's flush. */
-  get mayFlushLater(): boolean {
-    return this.#commitsOutsideCalls || !this.#usesTransactions;
+  /** Whether the record's transaction would commit dropped records. */
+  coversDropped(record: HandledRecord): boolean {
+    return this.#partitionsOf(record).some((each) => this.#isDropped(each));
+  }
+
+  /** Whether the handler commits offsets in transactions, and the record's would also cover records of earlier calls. */
+  coversEarlierCalls(record: HandledRecord): boolean {
+    return this.#commitsInTransactions && this.#partitionsOf(record).some((each) => this.#awaitsTransaction(each));
   }
 
   onFinishedWithoutCommit({ window: { assigned }, delivered }: HandledRecord): void {
@@ -100,11 +129,11 @@ export class HandlerInput {
   offsetsOf(record: HandledRecord): InputOffsets {
     const { delivery, offsetManager, assigned: partitions } = this.#parts;
     const { assigned } = record.window;
-    if (this.parallelism === 'keys' || delivery.handled.hasOvertaken(record)) throw outOfOrder();
-    this.rewindIfDropped(this.#partitionsOf(record));
+    this.#commitsInTransactions = true;
+    if (this.#parallelism === 'keys' || delivery.handled.hasOvertaken(record)) throw outOfOrder();
     if (record.isRewound) throw supersededCall(record);
     if (this.isSuperseded(record) || this.#takeLostFinished()) throw offsetManager.partitionsLost();
-    const others = this.parallelism === 'none' ? delivery.deliveredOffsets() : [];
+    const others = this.#parallelism === 'none' ? delivery.deliveredOffsets() : [];
     const consumed = offsetManager.forTransaction([
       this.#offsetAfter(record),
       ...others.filter((each) => partitions.get(each) !== assigned && this.#mayInclude(partitions.get(each)!)),
@@ -112,41 +141,30 @@ export class HandlerInput {
     const confirmations = consumed.offsets.map((each) => this.#prepareCommit(partitions.get(each)!, each.offset));
     const confirm = (): void => {
       for (const each of confirmations) each();
-      if (this.parallelism === 'none') partitions.closeRecords();
+      if (this.#parallelism === 'none') partitions.closeRecords();
     };
-    const after = this.parallelism === 'none' ? undefined : this.#startCommits.beforeTransaction(assigned);
+    const after = this.#parallelism === 'none' ? undefined : this.#startCommits.beforeTransaction(assigned);
     return { ...consumed, after, confirm };
   }
 
-  /**
-   * The transaction of a call that has already failed cannot commit. If a timer has started it, it may hold the buffered output of
-   * other calls, so their records are redelivered. The rewind is left to the next transaction if it would disturb a running call,
-   * or if an interval would repeat it endlessly.
-   */
-  onStaleTransaction({ name }: HandledRecord, { isFirst }: { readonly isFirst: boolean }): void {
-    const { assigned, delivery, log } = this.#parts;
-    const covered = assigned.all.filter((each) => this.#awaitsTransaction(each));
-    if (isFirst && covered.length > 0) {
-      log.warn(
-        `the call for ${name} started a transaction after it had failed, so all uncommitted records are redelivered. If the handler has kept them in a buffer, they are duplicated: use runBatches instead.`,
-      );
-    }
-    if (isFirst && delivery.handled.active.size === 0) this.#rewindUncommitted(covered);
-    else for (const { progress } of covered) progress.onOutputDropped();
+  /** Delivers the dropped records again, and the given one with them. */
+  rewindDropped(record: HandledRecord): void {
+    this.#rewindUncommitted(this.#partitionsOf(record), record);
   }
 
-  /** Call before a transaction takes the offsets of these partitions. Returns true if it has to abort. */
-  rewindIfDropped(partitions: readonly AssignedPartition[]): boolean {
-    const isDropped = partitions.some(({ progress }) => progress.needsRewind);
-    if (isDropped) this.#rewindUncommitted(partitions);
+  #rewindIfDropped(): boolean {
+    const { all } = this.#parts.assigned;
+    const isDropped = all.some((each) => this.#isDropped(each));
+    if (isDropped) this.#rewindUncommitted(all);
     return isDropped;
   }
 
   /** Unlike an abort, this does not undo the commits that the application has made without a transaction. */
-  #rewindUncommitted(partitions: readonly AssignedPartition[]): void {
-    for (const { progress } of partitions) {
-      const { checkpoint, committed, processed } = progress;
-      if (checkpoint < committed && committed <= processed) progress.moveCheckpoint(committed);
+  #rewindUncommitted(partitions: readonly AssignedPartition[], record?: HandledRecord): void {
+    for (const each of partitions) {
+      const { checkpoint, committed, processed } = each.progress;
+      const last = each === record?.window.assigned ? Math.min(processed, record.offset) : processed;
+      if (checkpoint < committed && committed <= last) each.progress.moveCheckpoint(committed);
     }
     this.#rewind(partitions);
   }
@@ -159,7 +177,9 @@ export class HandlerInput {
   #rewind(partitions: readonly AssignedPartition[]): void {
     for (const each of partitions) {
       this.#finished.delete(each);
+      this.#dropped.delete(each);
       const redelivery = each.position && this.#redeliveries.get(each.position);
+      redelivery?.onRewind();
       if (this.#owns(each)) this.#parts.seekToCheckpoint(each);
       if (redelivery && each.position) this.#redeliveries.set(each.position, redelivery);
     }
@@ -174,39 +194,20 @@ export class HandlerInput {
     for (const offset of offsets) this.#ensureRedelivery(record).addBoundary(offset);
   }
 
-  /** Whether the record's transaction also covers records of earlier calls. */
-  coversEarlierCalls(record: HandledRecord): boolean {
-    return this.#partitionsOf(record).some((each) => this.#awaitsTransaction(each));
+  /** After a rewind, the record's retries still run out. */
+  keepFailures(record: HandledRecord): void {
+    this.#ensureRedelivery(record).keepFailures(record.offset, record.state.failures);
   }
 
-  /** Whether a transactional handler has skipped or buffered earlier records. Only the handler knows which. */
-  mayHaveBuffered(record: HandledRecord): boolean {
-    return this.#usesTransactions && this.coversEarlierCalls(record);
-  }
-
-  /** Like `rewind`, but the record's retries still run out. */
-  rewindForRetry(record: HandledRecord): void {
-    this.#retries.set(record.window.assigned, { offset: record.offset, failures: record.state.failures });
-    this.rewind(record);
-  }
-
-  /** Call between a record's dead letter and `rewind`. Throws if the handler makes no progress this way. */
+  /** Call after a record's dead letter. Throws if the handler makes no progress this way. */
   skipOnRedelivery(record: HandledRecord, cause: unknown): void {
-    const redelivery = this.#ensureRedelivery(record);
-    redelivery.addDeadLetter(record.delivered);
-    if (++redelivery.deadLetterRewinds >= MAX_DEAD_LETTER_REWINDS) throw endlessDeadLetters(record, cause);
-  }
-
-  takeEarlierFailures({ delivered: { assigned, first, next } }: HandledRecord): Failures | undefined {
-    const retry = this.#retries.get(assigned);
-    if (retry === undefined || retry.offset < first || retry.offset >= next) return undefined;
-    this.#retries.delete(assigned);
-    return retry.failures;
+    const isWithinLimits = this.#ensureRedelivery(record).addDeadLetter(record.delivered);
+    if (!isWithinLimits && this.coversEarlierCalls(record)) throw endlessDeadLetters(record, cause);
   }
 
   /**
-   * Moves the group back to the start of a call that has failed after its commit, so that a shutdown or a rebalance redelivers
-   * its records. Resolves with false if the group stays ahead of them.
+   * Moves the group back to the start of a call that has failed after its commit, so that a restart redelivers its
+   * records. Resolves with false if the group stays ahead of them.
    */
   async revertCommit(record: HandledRecord): Promise<boolean> {
     if (this.isSuperseded(record)) return false;
@@ -215,14 +216,6 @@ export class HandlerInput {
     const { progress } = record.delivered.assigned;
     progress.moveCheckpoint(record.offset);
     return this.#parts.offsetManager.tryCommit([progress.checkpointOffset()]);
-  }
-
-  /** Commits a call without a transaction, because its records are finished and no transaction will follow for them. */
-  async commitCall(record: HandledRecord): Promise<void> {
-    if (!this.#mayCommitCall(record) || this.#awaitsTransaction(record.window.assigned)) return;
-    const { assigned, next } = record.delivered;
-    assigned.progress.moveCheckpoint(next);
-    if (assigned.progress.committed !== next) await this.#parts.offsetManager.tryCommit([this.#offsetAfter(record)]);
   }
 
   /** Delivers the handler's records again unless the group has these offsets. */
@@ -237,16 +230,11 @@ export class HandlerInput {
    * records still await a transaction, their output may only be buffered, so the commit is left to that transaction.
    */
   async commitDeadLetter(record: HandledRecord): Promise<void> {
-    if (this.#mayCommitCall(record) && this.#awaitsTransaction(record.window.assigned))
-      this.#ensureRedelivery(record).addDeadLetter(record.delivered);
-    else await this.commitCall(record);
-    // A dead letter causes no flush, so the transaction that would rewind may never come.
-    this.rewindIfDropped(this.#partitionsOf(record));
-  }
-
-  #mayCommitCall(record: HandledRecord): boolean {
-    if (!this.#usesTransactions || this.parallelism === 'keys' || this.isSuperseded(record)) return false;
-    return this.#parts.delivery.handled.isNextToCommit(record);
+    const { assigned, next } = record.delivered;
+    if (!this.#usesTransactions || this.#parallelism === 'keys' || this.isSuperseded(record)) return;
+    if (!this.#parts.delivery.handled.isNextToCommit(record) || this.#awaitsTransaction(assigned)) return;
+    assigned.progress.moveCheckpoint(next);
+    if (assigned.progress.committed !== next) await this.#parts.offsetManager.tryCommit([this.#offsetAfter(record)]);
   }
 
   #ensureRedelivery(record: HandledRecord): Redelivery {
@@ -271,6 +259,7 @@ export class HandlerInput {
     progress.cancelRequest();
     return () => {
       this.#finished.delete(assigned);
+      this.#dropped.delete(assigned);
       progress.onCommitted(offset, { wasSought: progress.checkpoint !== checkpoint || progress.position !== position });
       const redelivery = position && this.#redeliveries.get(position);
       redelivery?.onTransactionCommitted(offset);
@@ -284,12 +273,15 @@ export class HandlerInput {
   }
 
   #partitionsOf({ window }: HandledRecord): readonly AssignedPartition[] {
-    return this.parallelism === 'none' ? this.#parts.assigned.all : [window.assigned];
+    return this.#parallelism === 'none' ? this.#parts.assigned.all : [window.assigned];
   }
 
   #awaitsTransaction(assigned: AssignedPartition): boolean {
-    const { checkpoint, committed } = assigned.progress;
-    return (this.#finished.get(assigned) ?? -1) > Math.max(checkpoint, committed);
+    return isUncommitted(assigned, this.#finished.get(assigned));
+  }
+
+  #isDropped(assigned: AssignedPartition): boolean {
+    return this.#awaitsTransaction(assigned) && isUncommitted(assigned, this.#dropped.get(assigned));
   }
 
   #owns(assigned: AssignedPartition): boolean {
@@ -298,7 +290,7 @@ export class HandlerInput {
 
   #takeLostFinished(): boolean {
     this.#forgetLostPartitions();
-    const hasLost = this.#hasLostFinished && this.parallelism === 'none';
+    const hasLost = this.#hasLostFinished && this.#parallelism === 'none';
     this.#hasLostFinished = false;
     return hasLost;
   }
@@ -312,6 +304,19 @@ export class HandlerInput {
   }
 }
 
+function isUncommitted({ progress }: AssignedPartition, next: Offset = -1): boolean {
+  return next > Math.max(progress.checkpoint, progress.committed);
+}
+
+/** Not retriable, because only a redelivery helps. */
+export function outputDropped(): SluiceError {
+  const message =
+    'a call or a transaction has failed while the records of earlier calls were uncommitted, so they are delivered again';
+  return new SluiceError('TRANSACTION_ABORTED', message, {
+    remedy: 'Let this error propagate. To avoid such redeliveries, commit every call in its own transaction.',
+  });
+}
+
 export function supersededCall({ name }: HandledRecord): SluiceError {
   return new SluiceError('TRANSACTION_ABORTED', `another call of the handler has taken over ${name}`, {
     remedy: 'Await the transaction in the handler, and let its error propagate.',
@@ -319,7 +324,7 @@ export function supersededCall({ name }: HandledRecord): SluiceError {
 }
 
 function endlessDeadLetters({ name }: HandledRecord, cause: unknown): SluiceError {
-  const message = `${MAX_DEAD_LETTER_REWINDS} transactions in a row ended in a dead letter, the last at ${name}. They also covered earlier calls of the handler, whose records may be the cause`;
+  const message = `${MAX_DELIVERIES_WITH_DEAD_LETTERS} transactions in a row ended in a dead letter, or ${MAX_DEAD_LETTERS} dead letters are uncommitted, the last at ${name}. Earlier calls of the handler are uncommitted too, and their records may be the cause`;
   const remedy =
     'Commit every call in its own transaction, even if it has no output, and use runBatches instead of buffering records.';
   return new UnsafeTransactionError('TRANSACTION_ABORTED', message, { cause, remedy });

@@ -9,11 +9,9 @@ export interface Failures {
   readonly counted: number;
   /** Set if the last failure was transient. */
   readonly outageSinceMs: number | undefined;
-  /** What the failed calls have committed. `partial`: another transaction has followed the commit, so output may be missing. */
-  readonly output: 'none' | 'partial' | 'complete';
 }
 
-const NO_FAILURES: Failures = { lastError: undefined, total: 0, counted: 0, outageSinceMs: undefined, output: 'none' };
+const NO_FAILURES: Failures = { lastError: undefined, total: 0, counted: 0, outageSinceMs: undefined };
 
 /**
  * The state of a record, or a batch, in a handler. The handler loops report events to it, and `health()`, commits and the
@@ -96,12 +94,6 @@ export class HandlerState {
   markCounted(): void {
     assert(this.#phase === 'failed', 'only a failure is classified');
     this.#failures = { ...this.#failures, counted: this.#failures.counted + 1, outageSinceMs: undefined };
-  }
-
-  /** The last failure has followed the commit of a transaction. */
-  markOutput(output: 'partial' | 'complete'): void {
-    assert(this.#phase === 'failed', 'only a failure is classified');
-    if (this.#failures.output !== 'partial') this.#failures = { ...this.#failures, output };
   }
 
   callAgain(nowMs: number): void {

@@ -1,24 +1,29 @@
 import type { LeaderEpoch, Offset } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { InProgress } from '../assignment/assigned-partition.ts';
+import type { Failures } from './handler-state.ts';
 
-/** Beyond this limit, a rewind can duplicate a dead letter. */
-const MAX_DEAD_LETTERS = 10_000;
+/** A poison record in a handler's buffer fails every later flush, which would dead-letter the rest of the topic. */
+export const MAX_DELIVERIES_WITH_DEAD_LETTERS = 100;
+export const MAX_DEAD_LETTERS = 10_000;
+const MAX_FAILED_RECORDS = 1000;
 /** Only a transaction removes boundaries, and some handlers have none. */
 const MAX_BOUNDARIES = 50_000;
 
-/** The progress that a handler loop keeps when it rewinds a partition: where batches were split, and which records to skip. */
+/** The progress that a handler loop keeps when it rewinds a partition: splits, retry counts, and which records to skip. */
 export class Redelivery {
-  /** The dead letters that have caused a rewind since the partition's last committed transaction. */
-  deadLetterRewinds = 0;
   /** No call of a batch handler spans one of these offsets. */
   readonly boundaries = new Set<Offset>();
   /** These distinguish a record from one that has replaced it after a log truncation, or in a recreated topic. */
   readonly #deadLetters = new Map<Offset, { readonly leaderEpoch: LeaderEpoch; readonly topicId: Uuid }>();
+  readonly #failures = new Map<Offset, Failures>();
   #lastBoundary: Offset = -1;
+  /** How many deliveries have added a dead letter since the partition's last committed transaction. */
+  #deliveriesWithDeadLetters = 0;
+  #hasNewDeadLetter = false;
 
   get isEmpty(): boolean {
-    return this.boundaries.size === 0;
+    return this.boundaries.size === 0 && this.#failures.size === 0;
   }
 
   /** False once the partition has passed every failure. Restoring splits decodes a batch again, so later batches skip it. */
@@ -32,11 +37,15 @@ export class Redelivery {
     this.#lastBoundary = Math.max(this.#lastBoundary, offset);
   }
 
-  addDeadLetter({ assigned, first, leaderEpoch }: InProgress): void {
-    if (this.#deadLetters.size >= MAX_DEAD_LETTERS) return;
+  /** Returns false once a limit is reached, beyond which redeliveries may never get past the dead letters. */
+  addDeadLetter({ assigned, first, leaderEpoch }: InProgress): boolean {
+    if (this.#deadLetters.size >= MAX_DEAD_LETTERS) return false;
     this.#deadLetters.set(first, { leaderEpoch, topicId: assigned.topicId });
     this.boundaries.add(first).add(first + 1);
     this.#lastBoundary = Math.max(this.#lastBoundary, first + 1);
+    if (!this.#hasNewDeadLetter) this.#deliveriesWithDeadLetters++;
+    this.#hasNewDeadLetter = true;
+    return this.#deliveriesWithDeadLetters < MAX_DELIVERIES_WITH_DEAD_LETTERS;
   }
 
   isDeadLetter({ assigned, first, leaderEpoch }: InProgress): boolean {
@@ -44,8 +53,26 @@ export class Redelivery {
     return known?.leaderEpoch === leaderEpoch && known.topicId === assigned.topicId;
   }
 
+  keepFailures(offset: Offset, failures: Failures): void {
+    if (this.#failures.size >= MAX_FAILED_RECORDS) this.#failures.delete(this.#failures.keys().next().value!);
+    this.#failures.set(offset, failures);
+  }
+
+  /** A batch may be redelivered with other bounds. */
+  takeFailures({ first, next }: InProgress): Failures | undefined {
+    for (const [offset, failures] of this.#failures)
+      if (offset >= first && offset < next && this.#failures.delete(offset)) return failures;
+    return undefined;
+  }
+
+  onRewind(): void {
+    this.#hasNewDeadLetter = false;
+  }
+
   onTransactionCommitted(offset: Offset): void {
-    this.deadLetterRewinds = 0;
+    this.#deliveriesWithDeadLetters = 0;
+    this.#hasNewDeadLetter = false;
+    for (const each of this.#failures.keys()) if (each < offset) this.#failures.delete(each);
     for (const each of this.boundaries) if (each <= offset) this.boundaries.delete(each);
     for (const each of this.#deadLetters.keys()) if (each < offset) this.#deadLetters.delete(each);
   }

@@ -8,3 +8,27 @@ export class UnsafeTransactionError extends SluiceError {
     return errorChain(error).find((each) => each instanceof UnsafeTransactionError);
   }
 }
+
+function unsupported(message: string): SluiceError {
+  const remedy =
+    'In each call of the handler, await one transaction that calls transaction.commitOffsets(consumer). To put many records into one transaction, use runBatches.';
+  return new UnsafeTransactionError('TRANSACTION_ABORTED', message, { remedy });
+}
+
+export function offsetsOutsideCall(): SluiceError {
+  return unsupported(
+    "commitOffsets must be part of a running call of the handler, but its transaction has outlived that call or was started outside its handler's async context, for example by a timer or a task queue",
+  );
+}
+
+export function secondTransaction(records: string): SluiceError {
+  return unsupported(
+    `the call for ${records} used commitOffsets in a second transaction, but the first one commits all its records`,
+  );
+}
+
+export function commitInTransaction(records: string): SluiceError {
+  return unsupported(
+    `the call for ${records} used consumer.commit() during its transaction, which an abort would not undo`,
+  );
+}

@@ -5,10 +5,7 @@ import { exactTimestampOf } from '../../../common/base/exact-values.ts';
 import { partitionName } from '../../../common/base/units.ts';
 import { describeError } from '../../base/describe-error.ts';
 import { asSluiceError, invalidOption } from '../../base/errors.ts';
-import type { Cluster } from '../../cluster/cluster.ts';
 import type { ReceivedRecord } from '../../consumer/delivery/received-record.ts';
-import { allowRecordsUpTo } from '../../producer/options.ts';
-import { ProducerCore } from '../../producer/producer-core.ts';
 
 /** The default of `socket.request.max.bytes`, so that only the topic limits the size. */
 const MAX_DEAD_LETTER_BYTES = 100 * 2 ** 20;
@@ -18,20 +15,30 @@ const TOPIC_NAME = /^(?!\.\.?$)[\w.-]{1,249}$/;
 
 type Compression = 'none' | 'gzip';
 
+interface DeadLetterProducer {
+  send(
+    record: Pick<ReceivedRecord<Buffer | null, Buffer | null>, 'topic' | 'key' | 'value' | 'headers'>,
+  ): Promise<unknown>;
+  close(options: { readonly timeoutMs?: number }): Promise<void>;
+}
+
+/** Passed in, because the consumer does not import the producer. */
+export type CreateProducer = (compression: Compression, maxRecordBytes: number) => DeadLetterProducer;
+
 export class DeadLetterWriter {
   readonly topic: string;
-  readonly #cluster: Cluster;
+  readonly #createProducer: CreateProducer;
   readonly #isRead: (topic: string) => boolean;
-  readonly #producers: Partial<Record<Compression, ProducerCore>> = {};
+  readonly #producers: Partial<Record<Compression, DeadLetterProducer>> = {};
 
   /** Throws INVALID_OPTION if the topic cannot exist, or if the consumer reads it. */
-  constructor(cluster: Cluster, topic: string, isRead: (topic: string) => boolean) {
+  constructor(createProducer: CreateProducer, topic: string, isRead: (topic: string) => boolean) {
     if (!TOPIC_NAME.test(topic)) {
       const remedy = 'Use up to 249 letters, digits, dots, dashes and underscores.';
       throw invalidOption(`deadLetterTopic ${JSON.stringify(topic)} is not a valid topic name`, remedy);
     }
     this.topic = topic;
-    this.#cluster = cluster;
+    this.#createProducer = createProducer;
     this.#isRead = isRead;
     this.#rejectLoop();
   }
@@ -70,9 +77,8 @@ export class DeadLetterWriter {
     await Promise.all(Object.values(this.#producers).map((producer) => producer.close(options)));
   }
 
-  #producer(compression: Compression): ProducerCore {
-    const limits = { ...allowRecordsUpTo(MAX_DEAD_LETTER_BYTES), bufferBytes: MAX_DEAD_LETTER_BYTES };
-    this.#producers[compression] ??= new ProducerCore(this.#cluster, { ...limits, compression, lingerMs: 0 });
+  #producer(compression: Compression): DeadLetterProducer {
+    this.#producers[compression] ??= this.#createProducer(compression, MAX_DEAD_LETTER_BYTES);
     return this.#producers[compression];
   }
 

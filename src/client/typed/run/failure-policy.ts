@@ -1,5 +1,5 @@
 /** Decides what follows a failed call of a handler, like Spring Kafka's `DefaultErrorHandler`. */
-import type { Culprit } from '../../cluster/calling-handler.ts';
+import type { Culprit } from '../../cluster/transactional-consumer.ts';
 import type { ErrorKind } from './run-options.ts';
 
 export interface FailurePolicy {
@@ -16,8 +16,8 @@ export interface FailedCall {
   readonly input: 'record' | 'batch' | 'part';
   /** Whether the consumer or the partition's next owner delivers the records again. */
   readonly isRedelivered: boolean;
-  /** Whether a `run` handler has committed all output of its record, in this attempt or an earlier one. */
-  readonly isOutputComplete: boolean;
+  /** Set if the call's transaction has committed its offsets: those of one record in `run`, or of a batch that may be half done. */
+  readonly committed: 'record' | 'batch' | undefined;
   readonly culprit: Culprit;
 }
 
@@ -26,29 +26,25 @@ export interface FailedCall {
  * - `wait`: the same, for as long as the outage lasts
  * - `split`: continue with the first half of the records
  * - `deadLetter`: write the record to the dead-letter topic, and move on
- * - `moveOn`: leave the record committed despite the error
- * - `stopAfter`: the same, but end the loop with the error
+ * - `stopAfter`: leave the record committed, and end the loop
+ * - `moveBack`: move the group back to the call's first record, and end the loop
  * - `giveUp`: back off, and leave the records to their next delivery
  * - `stop`: end the loop with the error
  */
-export type FailureAction = 'retry' | 'wait' | 'split' | 'deadLetter' | 'moveOn' | 'stopAfter' | 'giveUp' | 'stop';
-
-export function decideAfterFailure(call: FailedCall, policy: FailurePolicy): FailureAction {
-  if (call.kind === 'fatal') return 'stop';
-  if (call.isRedelivered) return 'giveUp';
-  const action = decideForOwnRecords(call, policy);
-  if (action !== 'stop' || !call.isOutputComplete || call.culprit !== 'input') return action;
-  // Work after the transaction can fail every time, as with a rejected email address, so the record must not block its partition.
-  // An application that allows no retry wants to fail fast, and moving on would skip all work during an outage.
-  return call.kind === 'unclassified' && call.usedRetries > 0 ? 'moveOn' : 'stopAfter';
-}
+export type FailureAction = 'retry' | 'wait' | 'split' | 'deadLetter' | 'stopAfter' | 'moveBack' | 'giveUp' | 'stop';
 
 /** A record is dead-lettered only after it has failed on its own, and through its own fault. */
-function decideForOwnRecords(
-  { kind, usedRetries, input, culprit }: FailedCall,
+export function decideAfterFailure(
+  { kind, usedRetries, input, isRedelivered, committed, culprit }: FailedCall,
   { retries, hasDeadLetterTopic }: FailurePolicy,
 ): FailureAction {
-  if (kind === 'transient' || (kind === 'unclassified' && retries === Infinity)) return 'wait';
+  const isTransient = kind === 'transient' || (kind === 'unclassified' && retries === Infinity);
+  // A retry would duplicate the output. Other errors can recur forever, as with a rejected email address, so their record stays committed.
+  if (committed === 'batch' || (committed === 'record' && (isTransient || kind === 'fatal'))) return 'moveBack';
+  if (committed === 'record') return hasDeadLetterTopic ? 'deadLetter' : 'stopAfter';
+  if (kind === 'fatal') return 'stop';
+  if (isRedelivered) return 'giveUp';
+  if (isTransient) return 'wait';
   if (culprit === 'cluster' && hasDeadLetterTopic) return 'wait';
   // The whole batch has had its retries, and a part only narrows down which record fails.
   if (kind === 'unclassified' && input !== 'part' && usedRetries < retries) return 'retry';

@@ -7,8 +7,6 @@ import type { HandledRecord } from '../../consumer/handlers/handled-records.ts';
 
 /** Warnings are rate-limited because every record may fail, for example while a database is down. */
 const MIN_WARNING_INTERVAL_MS = 10_000;
-const AFTER_COMMIT_REMEDY =
-  'Use one transaction per call. Do other work before or inside it, or catch the errors that follow it.';
 
 type OnError<Input> = (error: unknown, input: Input, failures: number) => unknown;
 
@@ -17,7 +15,6 @@ export class FailureReporter<Input> {
   readonly #onError: OnError<Input> | undefined;
   /** Keyed by the message's prefix, so that warnings about failed attempts do not suppress those about dead letters. */
   readonly #lastMessages = new Map<string, { readonly atMs: number; omitted: number }>();
-  #hasWarnedOfBuffer = false;
 
   constructor(cluster: Cluster, onError: OnError<Input> | undefined) {
     this.#cluster = cluster;
@@ -42,27 +39,10 @@ export class FailureReporter<Input> {
     this.#log('warn', `a dead letter was written to ${topic}`, handled.name, describeError(error), error);
   }
 
-  onFailureAfterCommit(error: unknown, handled: HandledRecord, isReverted: boolean): void {
-    const what = isReverted
-      ? 'the handler failed after its transaction had committed, so a retry duplicates the output, and a dead letter already has output'
-      : 'the handler failed after its transaction had committed, and the group could not be moved back, so a restart or a rebalance skips the remaining work';
-    this.#log('warn', what, handled.name, `${describeError(error)}. ${AFTER_COMMIT_REMEDY}`, error);
-  }
-
-  /** Not rate-limited, because nothing else records that the work was skipped. */
-  onLeftCommitted(error: unknown, { name }: HandledRecord): void {
-    const what = `the handler failed after its transaction had committed ${name} and has no retries left, so the remaining work is skipped`;
-    const remedy = 'Set deadLetterTopic to keep such records, and classify outages as transient.';
-    this.#cluster.log.warn(`${what}: ${onOneLine(describeError(error))}. ${remedy}`, error);
-  }
-
-  /** Warns only once, because the same happens to a handler that merely filters records. */
-  onPossibleBuffer({ name }: HandledRecord): void {
-    if (this.#hasWarnedOfBuffer) return;
-    this.#hasWarnedOfBuffer = true;
-    this.#cluster.log.warn(
-      `no transaction had committed the calls before the failure at ${name}. If the handler buffers records across calls, they can be lost or duplicated: use runBatches instead. Records that it skips are not affected.`,
-    );
+  /** Not rate-limited, because the loop rejects with only one error, and nothing else records that the work was skipped. */
+  onWorkSkipped(error: unknown, { name }: HandledRecord): void {
+    const what = `the handler failed after its commit, and the group stays past ${name}, so its remaining work is skipped`;
+    this.#cluster.log.warn(`${what}: ${onOneLine(describeError(error))}`, error);
   }
 
   onRecovered(handled: HandledRecord): void {

@@ -10,6 +10,12 @@ import { SimulatedService } from './simulated-service.test-support.ts';
 const DEAD_LETTERS = { deadLetterTopic: 'failed' };
 /** Would dead-letter a record at its first failure. */
 const STRICT = { ...DEAD_LETTERS, classifyError: () => 'permanent' };
+const OUTSIDE_CALL = {
+  code: 'TRANSACTION_ABORTED',
+  message: /must be part of a running call/,
+  remedy: /await one transaction/,
+};
+const MOVED_BACK = { code: 'FAILED_AFTER_COMMIT', message: /has moved back.*catch its errors: no price/ };
 
 function fail(): never {
   throw new Error('no price');
@@ -56,11 +62,10 @@ for (const style of ['run', 'runBatches'].flatMap((method) =>
 )) {
   describe(`${style.method} with commitOffsets ${style.offsets}`, () => {
     test('a retry writes the output once', async (context) => {
-      const { invoice, run, result, warnings } = setUp(context, ['abc'], style);
+      const { invoice, run, result } = setUp(context, ['abc'], style);
       const work = onceAt('b');
       await run((input) => invoice(input, work));
       assert.deepEqual(result(), ['abc', '', 3]);
-      assert.doesNotMatch(warnings.join(), /buffers records/);
     });
 
     test('a poison record and one with rejected output are dead-lettered once, and committed', async (context) => {
@@ -80,41 +85,107 @@ for (const style of ['run', 'runBatches'].flatMap((method) =>
       assert.deepEqual(result(), ['abc', '', 3]);
     });
 
-    test('a filter that remembers its records is not stopped, and gets one warning about buffers', async (context) => {
-      const { invoice, run, result, warnings } = setUp(context, ['aa!bb'], style);
+    test('a filter that remembers its records is not stopped', async (context) => {
+      const { invoice, run, result } = setUp(context, ['aa!bb'], style);
       const seen = new Set();
       const isNew = ({ value }) => !seen.has(value) && seen.add(value);
       const sizes = style.method === 'run' ? {} : { maxRecords: 1 };
       await run((input) => [input].flat().every(isNew) && invoice(input), { ...STRICT, ...sizes });
       assert.deepEqual(result(), ['ab', '!', 4]);
-      assert.equal(warnings.filter((line) => /buffers records/.test(line)).length, 1);
     });
 
-    test('an error after the commit is retried and dead-lettered, with a warning', async (context) => {
-      const { invoice, run, result, warnings } = setUp(context, ['ab'], style);
-      const sizes = style.method === 'run' ? {} : { maxRecords: 1 };
-      const handler = (input) => invoice(input).then(() => [input].flat()[0].value === 'a' && fail());
-      await run(handler, { ...DEAD_LETTERS, ...sizes, retries: 1 });
-      assert.deepEqual(result(), ['aab', 'a', 2]);
-      assert.match(warnings.join(), /a retry duplicates the output.*Use one transaction per call/);
-    });
-
-    test('during an outage after the commit, the group waits at the first record of the call', async (context) => {
-      const { world, consumer, invoice, result } = setUp(context, ['ab'], style);
-      const running = consumer[style.method]((input) => invoice(input).then(fail), {
-        classifyError: () => 'transient',
+    for (const settings of [{ classifyError: () => 'transient' }, { retries: Infinity }]) {
+      test(`a transient error after the commit moves the group back and ends the loop: ${Object.keys(settings)}`, async (context) => {
+        const { invoice, run, result } = setUp(context, ['a'], style);
+        await assert.rejects(
+          run((input) => invoice(input).then(fail), { ...DEAD_LETTERS, ...settings }),
+          MOVED_BACK,
+        );
+        assert.deepEqual(result(), ['a', '', 0]);
+        await run(invoice);
+        assert.deepEqual(result(), ['aa', '', 1]);
       });
-      await world.until(() => consumer.health().state === 'retrying');
-      await world.timeOf(consumer.close().then(() => running));
-      assert.deepEqual([result()[2], world.group.committed.get(`${TOPIC}/0`)], [0, 0]);
+    }
+
+    for (const [when, wrap] of [
+      ['propagates', (work) => work],
+      ['is caught', (work) => work.catch(() => undefined)],
+      ['is replaced', (work) => work.catch(fail)],
+    ]) {
+      test(`a second transaction with offsets moves the group back and ends the loop, if its error ${when}`, async (context) => {
+        const { invoice, run, result } = setUp(context, ['a'], style);
+        await assert.rejects(
+          run((input) => invoice(input).then(() => wrap(invoice(input))), STRICT),
+          { message: /in a second transaction/, remedy: /await one transaction/ },
+        );
+        assert.deepEqual(result(), ['a', '', 0]);
+      });
+
+      test(`consumer.commit() in a transaction commits nothing and ends the loop, if its error ${when}`, async (context) => {
+        const { consumer, invoice, run, result } = setUp(context, ['ab'], style);
+        await assert.rejects(
+          run((input) => invoice(input, () => wrap(consumer.commit())), STRICT),
+          /consumer.commit\(\) during its transaction/,
+        );
+        assert.deepEqual(result(), ['', '', 0]);
+      });
+
+      test(`a transaction without its handler's context ends the loop, if its error ${when}`, async (context) => {
+        const { invoice, run, result } = setUp(context, ['ab'], style);
+        const queued = AsyncResource.bind(invoice);
+        await assert.rejects(
+          run((input) => wrap(queued(input)), STRICT),
+          OUTSIDE_CALL,
+        );
+        assert.deepEqual(result(), ['', '', 0]);
+        await run(invoice);
+        assert.deepEqual(result(), ['ab', '', 2]);
+      });
+    }
+
+    test('a transaction that its call does not await ends the loop', async (context) => {
+      const { world, invoice, run, result } = setUp(context, ['ab'], { ...style, until: 'forever' });
+      await assert.rejects(
+        run((input) => Promise.race([invoice(input, () => world.sleep(2000)), world.sleep(1000)])),
+        OUTSIDE_CALL,
+      );
+      assert.deepEqual(result(), ['', '', 0]);
     });
 
-    test('a retry that skips its transaction leaves the records committed', async (context) => {
-      const { invoice, run, result } = setUp(context, ['a'], style);
-      let calls = 0;
-      await run((input) => calls++ === 0 && invoice(input).then(fail));
-      assert.deepEqual(result(), ['a', '', 1]);
+    test('commit() and a transaction without offsets may follow the commit', async (context) => {
+      const { consumer, producer, invoice, run, result } = setUp(context, ['a'], style);
+      await run(async (input) => {
+        await invoice(input);
+        await producer.transaction(({ send }) => send({ topic: 'invoices', value: '+' }));
+        await consumer.commit();
+      });
+      assert.deepEqual(result(), ['a+', '', 1]);
     });
+
+    for (const failure of [
+      'throws before its transaction',
+      'throws in its transaction',
+      'catches the abort',
+      'retries in the call',
+    ]) {
+      test(`an emptied buffer is filled again if the flush ${failure}`, async (context) => {
+        const { invoice, run, result } = setUp(context, ['abcdef'], style);
+        const [buffer, work] = [[], onceAt('d')];
+        const flush = async (records) => {
+          if (failure === 'throws before its transaction') work(records.at(-1).value);
+          await invoice(records, work).catch((error) => {
+            if (failure === 'retries in the call') return invoice(buffer.splice(0));
+            if (failure !== 'catches the abort') throw error;
+          });
+        };
+        const sizes = style.method === 'run' ? {} : { maxRecords: 1 };
+        await run(
+          (input) => buffer.push(...[input].flat()) && 'bdf'.includes(buffer.at(-1).value) && flush(buffer.splice(0)),
+          sizes,
+        );
+        assert.deepEqual(result(), ['abcdef', '', 6]);
+      });
+    }
 
     for (const [step, error] of [
       ['offsets', 'ILLEGAL_GENERATION'],
@@ -235,22 +306,15 @@ for (const [title, options, settings, message] of [
   });
 }
 
-test('without a dead-letter topic, run passes a record that keeps failing after its commit', async (context) => {
-  const { invoice, run, result, warnings } = setUp(context, ['ab']);
-  await run((record) => invoice(record).then(fail), { retries: 1, onError: () => undefined });
-  assert.deepEqual(result(), ['aabb', '', 2]);
-  assert.equal(warnings.filter((line) => /remaining work is skipped: no price/.test(line)).length, 2);
-});
-
-for (const [title, settings] of [
-  ['without retries', { retries: 0 }],
-  ['with a permanent error', { classifyError: () => 'permanent' }],
-] as const) {
-  test(`${title}, a failure after the commit stops run, and the next loop continues after the record`, async (context) => {
+for (const settings of [{}, { retries: 0 }, { classifyError: () => 'permanent' }]) {
+  test(`a failure after the commit stops run, and the next loop continues after the record: ${Object.keys(settings)}`, async (context) => {
     const { invoice, run, result } = setUp(context, ['ab']);
     await assert.rejects(
       run((record) => invoice(record).then(fail), settings),
-      /no price/,
+      {
+        code: 'FAILED_AFTER_COMMIT',
+        message: /offset 0 of orders-0.* a restart continues after it. Move this work before the transaction.*no price/,
+      },
     );
     assert.deepEqual(result(), ['a', '', 1]);
     await run(invoice);
@@ -258,26 +322,51 @@ for (const [title, settings] of [
   });
 }
 
-test('without a dead-letter topic, runBatches stops at a record that keeps failing after its commit', async (context) => {
-  const { invoice, run, result } = setUp(context, ['a'], { method: 'runBatches' });
-  await assert.rejects(
-    run((records) => invoice(records).then(fail), { retries: 1 }),
-    /no price/,
-  );
-  assert.deepEqual(result(), ['aa', '', 0]);
+test('run dead-letters a record at its first failure after the commit', async (context) => {
+  const { world, invoice, run, result } = setUp(context, ['ab']);
+  await run((record) => invoice(record).then(() => record.value === 'a' && fail()), DEAD_LETTERS);
+  assert.deepEqual(result(), ['ab', 'a', 2]);
+  assert.match(world.deadLetters[0]!.error, /Move this work before the transaction, or catch its errors: no price$/);
 });
 
-test('run also passes a committed record whose retries fail before their commit', async (context) => {
-  const { invoice, run, result } = setUp(context, ['a']);
-  let calls = 0;
-  await run((record) => (calls++ === 0 ? invoice(record).then(fail) : fail()));
-  assert.deepEqual(result(), ['a', '', 1]);
-});
-
-test('run does not pass a record whose second transaction fails', async (context) => {
+test('the group moves back if the dead letter of a committed record cannot be written', async (context) => {
   const { invoice, run, result } = setUp(context, ['ab']);
-  await assert.rejects(run((record) => invoice(record).then(() => invoice({ value: '!' })), { retries: 1 }));
-  assert.deepEqual(result(), ['aa', '', 0]);
+  await assert.rejects(
+    run((record) => invoice(record).then(fail), { deadLetterTopic: 'missing' }),
+    /cannot write offset 0/,
+  );
+  assert.deepEqual(result(), ['a', '', 0]);
+});
+
+test('runBatches moves back to the first record of a call that fails after its commit, even with dead letters', async (context) => {
+  const { invoice, run, result } = setUp(context, ['abcd'], { method: 'runBatches' });
+  const handler = (records) => invoice(records).then(() => records[0].value === 'c' && fail());
+  await assert.rejects(run(handler, { ...STRICT, maxRecords: 2 }), MOVED_BACK);
+  assert.deepEqual(result(), ['abcd', '', 2]);
+});
+
+for (const [outcome, failures, expected] of [
+  ['commits', [ErrorCode.CONCURRENT_TRANSACTIONS], ['a', 'a', 1]],
+  ['is rejected', [ErrorCode.CONCURRENT_TRANSACTIONS, ErrorCode.INVALID_TXN_STATE], ['a', '', 1]],
+] as const) {
+  test(`a call that fails during its commit waits until the transaction ${outcome}`, async (context) => {
+    const { world, invoice, run, result } = setUp(context, ['a'], { offsets: 'first' });
+    world.failures.beforeCommit.push(...failures);
+    const timeOut = onceAt('a', async () => {
+      while (world.failures.beforeCommit.length === failures.length) await world.sleep(1);
+      fail();
+    });
+    await run((record) => Promise.all([invoice(record), timeOut(record.value)]), DEAD_LETTERS);
+    assert.deepEqual(result(), expected);
+  });
+}
+
+test('two producers cannot commit the offsets of one call at the same time', async (context) => {
+  const { world, invoice, run, result } = setUp(context, ['ab'], { method: 'runBatches' });
+  const handler = (records) =>
+    Promise.all(records.map((record) => invoice(record, undefined, world.producer(record.value))));
+  await assert.rejects(run(handler), /in a second transaction/);
+  assert.deepEqual(result(), ['', '', 0]);
 });
 
 test('a failure after the commit of a lost partition is reported as skipped work', async (context) => {
@@ -286,109 +375,104 @@ test('a failure after the commit of a lost partition is reported as skipped work
     world.group.heartbeatCodes.push(ErrorCode.UNKNOWN_MEMBER_ID);
     return world.sleep(2000).then(fail);
   });
-  await run((record) => invoice(record).then(() => work(record.value)));
-  assert.match(warnings.join(), /could not be moved back.* offset 0 /);
+  await assert.rejects(
+    run((record) => invoice(record).then(() => work(record.value)), { retries: Infinity }),
+    /could not be moved back/,
+  );
+  assert.match(warnings.join(), /stays past offset 0 .* remaining work is skipped/);
 });
 
-test('with one transaction per record, only the poison record of a batch is dead-lettered', async (context) => {
-  const { invoice, run, result } = setUp(context, ['a!b'], { method: 'runBatches' });
-  await run(async (records) => {
-    for (const record of records) await invoice(record);
-  }, STRICT);
-  assert.deepEqual(result(), ['aaab', '!', 3]);
-});
-
-describe('a timer that a failed call has started', () => {
-  /** The first call for `c` starts a timer, and then runs `work`. */
-  async function flushWithTimer(context, work, { restartsTimer = false, ...settings } = {}) {
-    const { world, consumer, invoice, result } = setUp(context, ['ab'], { until: 'forever' });
-    const [buffer, errors] = [[], []];
-    let timer: object | undefined;
-    const flush = (own) => {
-      if (timer !== own) return;
-      timer = undefined;
-      return invoice(buffer.splice(0)).catch((error) => errors.push(error));
+for (const offsets of ['first', 'last']) {
+  test(`one transaction per record of a batch ends the loop and skips nothing: commitOffsets ${offsets}`, async (context) => {
+    const { invoice, run, result } = setUp(context, ['abc'], { method: 'runBatches', offsets });
+    const handler = async (records) => {
+      for (const record of records) await invoice(record);
     };
-    void consumer.run(async (record) => {
-      if (restartsTimer || timer === undefined) {
-        const own = {};
-        timer = own;
-        void world.sleep(1000).then(() => flush(own));
-      }
-      await work(record.value);
+    await assert.rejects(run(handler, STRICT), /offsets 0 to 2 of orders-0 used commitOffsets in a second transaction/);
+    assert.deepEqual(result(), ['a', '', 0]);
+  });
+}
+
+test("a timer's flush ends the loop, and the next loop gets its records again", async (context) => {
+  const { world, consumer, invoice, run, result } = setUp(context, ['ab'], { until: 'forever' });
+  const buffer = [];
+  const flush = () => invoice(buffer.splice(0)).catch(() => undefined);
+  await assert.rejects(
+    run((record) => void (buffer.push(record) === 1 && world.sleep(1000).then(flush))),
+    OUTSIDE_CALL,
+  );
+  assert.deepEqual(result(), ['', '', 0]);
+  void consumer.run((record) => invoice(record));
+  await world.brokers.pass(5000);
+  assert.deepEqual(result(), ['ab', '', 2]);
+});
+
+for (const origin of ['a failed call', 'a returned call', 'no call']) {
+  test(`a buffer is filled again after the aborted flush of a timer from ${origin}`, async (context) => {
+    const { world, consumer, invoice, result } = setUp(context, ['ab'], { until: 'forever', offsets: 'last' });
+    const buffer = [];
+    // Only the offsets of a failed call abort without ending the loop, so the other flushes fail before them.
+    const flush = () => invoice(buffer.splice(0), origin === 'a failed call' ? undefined : fail).catch(() => undefined);
+    const start = onceAt('a', () => {
+      if (origin !== 'no call') void world.sleep(3000).then(flush);
+      if (origin === 'a failed call') fail();
+    });
+    if (origin === 'no call') void world.sleep(3000).then(flush);
+    void consumer.run((record) => {
+      start(record.value);
       buffer.push(record);
-    }, settings);
-    await world.brokers.pass(restartsTimer ? 500 : 3000);
-    world.logs.append(TOPIC, 0, [...'cde']);
-    await world.brokers.pass(20_000);
-    return [...result(), errors.length];
-  }
-
-  test('flushes the buffer if the retry succeeds', async (context) => {
-    assert.deepEqual(await flushWithTimer(context, onceAt('c')), ['abcde', '', 5, 0]);
+      return record.value === '.' && invoice(buffer.splice(0));
+    });
+    await world.brokers.pass(5000);
+    world.logs.append(TOPIC, 0, ['.']);
+    await world.brokers.pass(5000);
+    assert.deepEqual(result(), ['ab.', '', 3]);
   });
+}
 
-  test('causes a redelivery if the record is dead-lettered', async (context) => {
-    const work = (value) => value === 'c' && fail();
-    const [output, deadLetters, committed] = await flushWithTimer(context, work, STRICT);
-    assert.deepEqual([output, [...new Set(deadLetters)], committed], ['abde', ['c'], 5]);
-  });
-
-  test('causes a redelivery if it fires during the retries of the last record', async (context) => {
-    const work = (value) => (value === 'c' || value === 'e') && fail();
-    const [output, , committed] = await flushWithTimer(context, work, { ...DEAD_LETTERS, retries: 2 });
-    assert.deepEqual([output, committed], ['abd', 5]);
-  });
-
-  test('causes a redelivery if it fires during the backoff', async (context) => {
-    const settings = { restartsTimer: true, retryBackoffMs: 3000 };
-    assert.deepEqual(await flushWithTimer(context, onceAt('c'), settings), ['abcde', '', 5, 2]);
-  });
+test('a handler that never commits in a transaction gets no record again after a failure', async (context) => {
+  const { producer, run, result } = setUp(context, ['abc']);
+  const work = onceAt('b');
+  await run(({ value }) =>
+    producer.transaction(({ send }) => send({ topic: 'invoices', value }).then(() => work(value))),
+  );
+  assert.deepEqual(result(), ['abc', '', 0]);
 });
 
-test('an interval that a dead-lettered call has started commits nothing, and causes one redelivery', async (context) => {
-  const { world, consumer, invoice, result, warnings } = setUp(context, ['xab'], { until: 'forever' });
-  let deliveries = 0;
+test('the retries of a flush that always fails before its transaction run out across redeliveries', async (context) => {
+  const { invoice, run, result } = setUp(context, ['a,b.']);
   const buffer = [];
-  const flushRepeatedly = async () => {
-    for (let count = 0; count < 5; count++)
-      await world
-        .sleep(1000)
-        .then(() => invoice(buffer.splice(0)))
-        .catch(() => undefined);
+  const handler = (record) => {
+    if (record.value === ',' && buffer.splice(0).length > 0) fail();
+    if (record.value !== ',') buffer.push(record);
+    return record.value === '.' && invoice(buffer.splice(0));
   };
-  const start = onceAt('x', flushRepeatedly);
-  void consumer.run((record) => {
-    void start(record.value);
-    if (record.value === 'a') deliveries++;
-    return record.value === 'x' ? fail() : buffer.push(record);
-  }, STRICT);
-  await world.brokers.pass(10_000);
-  assert.deepEqual([result()[0], result()[2], deliveries], ['', 1, 2]);
-  assert.match(warnings.join(), /started a transaction after it had failed/);
+  await run(handler, DEAD_LETTERS);
+  assert.deepEqual(result(), ['ab.', ',', 4]);
 });
 
-test('an interval that a retried call has started commits, even if a call has flushed first', async (context) => {
-  const { world, consumer, invoice, result } = setUp(context, ['abc'], { until: 'forever' });
-  const buffer = [];
-  const flush = () => invoice(buffer.splice(0));
-  const flushRepeatedly = async () => {
-    for (let count = 0; count < 5; count++)
-      await world
-        .sleep(2000)
-        .then(flush)
-        .catch(() => undefined);
+test('a filter that follows each abort with another transaction runs out of retries', async (context) => {
+  const { invoice, run, result } = setUp(context, ['-!a']);
+  await run((record) => record.value === '-' || invoice(record).catch(() => invoice({ value: '?' })), DEAD_LETTERS);
+  assert.deepEqual(result(), ['a', '!', 3]);
+});
+
+test('a filter survives more than 100 records in a row that fail before their transaction', async (context) => {
+  const { invoice, run, result } = setUp(context, [`a-${'x'.repeat(110)}b`]);
+  await run((record) => record.value === '-' || (record.value === 'x' ? fail() : invoice(record)), STRICT);
+  assert.deepEqual(result(), ['ab', 'x'.repeat(110), 113]);
+});
+
+test("with concurrency, a failure redelivers no other partition's records", async (context) => {
+  const { world, invoice, run, result } = setUp(context, ['-a', '+b']);
+  const [seen, work] = [[], onceAt('a')];
+  const handler = async (record) => {
+    seen.push(record.value);
+    if (record.value === 'b') await world.sleep(2000);
+    if (/\w/.test(record.value)) await invoice(record, work);
   };
-  const start = onceAt('a', () => {
-    void flushRepeatedly();
-    fail();
-  });
-  void consumer.run((record) => {
-    start(record.value);
-    return buffer.push(record) === 2 && flush();
-  });
-  await world.brokers.pass(12_000);
-  assert.deepEqual(result(), ['abc', '', 3]);
+  await run(handler, { concurrency: 2 });
+  assert.deepEqual([seen.toSorted().join(''), ...result()], ['+--aab', 'ab', '', 2, 2]);
 });
 
 test("the late transactions of a filter's timed-out calls neither duplicate nor block a record", async (context) => {
@@ -436,9 +520,9 @@ test("the late transactions of a filter's timed-out batches do not undo their sp
   assert.deepEqual(result(), ['ab', '', 16]);
 });
 
-for (const [when, settings] of [
-  ['after', { concurrency: 2 }],
-  ['before', { retryBackoffMs: 3000 }],
+for (const [when, settings, expected] of [
+  ['after', { concurrency: 2 }, 'abc'],
+  ['before', { retryBackoffMs: 3000 }, 'abcc'],
 ]) {
   test(`a late transaction ${when} the retry repeats no record that was committed without a transaction`, async (context) => {
     const { world, consumer, invoice } = setUp(context, ['', 'abc'], { until: 'forever' });
@@ -457,7 +541,7 @@ for (const [when, settings] of [
     await world.brokers.pass(10_000);
     world.logs.append(TOPIC, 0, ['x']);
     await world.brokers.pass(20_000);
-    assert.deepEqual([world.output.join(''), mails.join('')], ['x', 'abcc']);
+    assert.deepEqual([world.output.join(''), mails.join('')], ['x', expected]);
   });
 }
 
@@ -519,20 +603,19 @@ test("the retry of a start offset does not overwrite a handler's commit", async 
   assert.deepEqual([world.committed(0), world.committed(1)], [2, 2]);
 });
 
-for (const [input, output, warningCount] of [
-  ['axb', 'ab', 0],
-  ['xb', 'b', 0],
-  ['x', 'x', 1],
+for (const [input, output, committed] of [
+  ['axb', 'ab', 3],
+  ['xb', 'b', 2],
+  ['x', '', 0],
 ]) {
-  test(`the transaction of a timed-out call ${warningCount ? 'is logged' : 'cannot commit'} after a retry without one: ${input}`, async (context) => {
-    const { world, consumer, invoice, result, warnings } = setUp(context, [input], { until: 'forever' });
+  test(`the transaction of a timed-out call cannot commit after a retry without one: ${input}`, async (context) => {
+    const { world, consumer, invoice, result } = setUp(context, [input], { until: 'forever' });
     const timeOut = onceAt('x', () =>
       Promise.race([world.sleep(3000).then(() => invoice({ value: 'x' })), world.sleep(1000).then(fail)]),
     );
     void consumer.run((record) => (record.value === 'x' ? timeOut('x') : invoice(record)));
     await world.brokers.pass(5000);
-    assert.deepEqual(result(), [output, '', input.length]);
-    assert.equal(warnings.filter((line) => /whose retry has returned/.test(line)).length, warningCount);
+    assert.deepEqual([...result(), consumer.health().ok], [output, '', committed, true]);
   });
 }
 
@@ -547,21 +630,6 @@ test('a deleted topic without an offset does not delay the transactions of other
   await world.brokers.pass(2000);
   assert.deepEqual(result(), ['ab', '', 2, 2]);
 });
-
-for (const [when, target, copies, expected] of [
-  ['in a later batch', 'd', 1, 'abccd'],
-  ['with several outputs per record', 'b', 2, 'aaaabbccdd'],
-] as const) {
-  test(`a failure between the transactions of a batch skips no record ${when}`, async (context) => {
-    const { invoice, run, result } = setUp(context, ['abcd'], { method: 'runBatches' });
-    const price = onceAt(target);
-    const handler = async (records) => {
-      for (const record of records) await (price(record.value) ?? invoice(Array(copies).fill(record)));
-    };
-    await run(handler, { maxRecords: 2 });
-    assert.deepEqual(result(), [expected, '', 4]);
-  });
-}
 
 test('a handler that catches an abort gets its record again, and health() reports it', async (context) => {
   const { world, consumer, invoice, result } = setUp(context, ['ab']);
@@ -601,15 +669,17 @@ test('a dead letter does not commit earlier records that no transaction has cove
   assert.deepEqual(result(), ['a', '!', 1]);
 });
 
-test('one transaction can enclose a whole loop', async (context) => {
+test('a transaction that encloses a loop can commit the offsets only after the loop', async (context) => {
   const { world, consumer, producer, result } = setUp(context, ['ab']);
-  await world.timeOf(
-    producer.transaction((transaction) =>
-      consumer.run(({ value }) =>
-        transaction.send({ topic: 'invoices', value }).then(() => transaction.commitOffsets(consumer)),
-      ),
-    ),
-  );
+  const enclose = (isInCall) =>
+    producer.transaction(async ({ send, commitOffsets }) => {
+      await consumer.run(({ value }) =>
+        send({ topic: 'invoices', value }).then(() => isInCall && commitOffsets(consumer)),
+      );
+      await commitOffsets(consumer);
+    });
+  await assert.rejects(world.timeOf(enclose(true)), /must be part of a running call/);
+  await world.timeOf(enclose(false));
   assert.deepEqual(result(), ['ab', '', 2]);
 });
 
@@ -689,12 +759,6 @@ test('a redelivery skips uncommitted dead letters, but a seek does not', async (
   const handlers = { '-': () => undefined, x: fail, '<': () => seek('<') };
   await run((record) => (handlers[record.value] ?? invoice)(record), DEAD_LETTERS);
   assert.deepEqual(result(), ['ab', 'x!!', 6]);
-});
-
-test("the abort of a transaction that has lost its handler's context stops the loop", async (context) => {
-  const { invoice, run, result } = setUp(context, ['!a']);
-  await assert.rejects(run(AsyncResource.bind(invoice), DEAD_LETTERS), /outside its handler's async context/);
-  assert.deepEqual(result(), ['', '', 0]);
 });
 
 test('with automatic commits, handlers that collide on a producer dead-letter nothing', async (context) => {

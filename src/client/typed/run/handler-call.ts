@@ -1,10 +1,24 @@
 import type { SluiceError } from '../../../common/base/errors.ts';
-import { errorChain } from '../../base/describe-error.ts';
-import { type CallingHandler, type Culprit, callingHandler, handlerContext } from '../../cluster/calling-handler.ts';
-import type { TransactionalConsumer } from '../../cluster/transactional-consumer.ts';
+import { callingHandler, handlerContext } from '../../cluster/calling-handler.ts';
+import type {
+  CallingHandler,
+  Culprit,
+  TransactionalConsumer,
+  TransactionFailure,
+} from '../../cluster/transactional-consumer.ts';
 import type { HandledRecord } from '../../consumer/handlers/handled-records.ts';
-import { type HandlerInput, type InputOffsets, supersededCall } from '../../consumer/handlers/handler-input.ts';
-import { UnsafeTransactionError } from '../../consumer/handlers/unsafe-transaction-error.ts';
+import {
+  type HandlerInput,
+  type InputOffsets,
+  outputDropped,
+  supersededCall,
+} from '../../consumer/handlers/handler-input.ts';
+import {
+  commitInTransaction,
+  offsetsOutsideCall,
+  secondTransaction,
+  UnsafeTransactionError,
+} from '../../consumer/handlers/unsafe-transaction-error.ts';
 
 /** What has become of a call's offsets. `none`: the handler has not called `commitOffsets`. */
 type OffsetsState = 'none' | 'pending' | 'committed' | 'aborted' | 'unknown';
@@ -12,81 +26,79 @@ type OffsetsState = 'none' | 'pending' | 'committed' | 'aborted' | 'unknown';
 type Consumer = TransactionalConsumer & { readonly handlerInput: HandlerInput };
 
 /**
- * One call of a handler whose consumer commits manually. In the call's transactions, it takes the place of the consumer and
- * only records how they end. The handler loop then decides how the records are redelivered, so an abort and a retry never
- * both do.
+ * One call of a handler whose consumer commits manually. It enforces the rule that **a call commits its offsets once, while it is
+ * running**. The offsets of a failed call abort their transaction, because a timeout leaves work behind. Any other violation ends
+ * the loop.
+ *
+ * In the call's transactions, it takes the place of the consumer and only records how they end. The handler loop then decides how
+ * the records are redelivered, so an abort and a retry never both do.
  */
 export class HandlerCall implements CallingHandler, TransactionalConsumer {
   readonly #record: HandledRecord;
   readonly #consumer: Consumer;
-  /** Set if this consumer runs inside a handler of another one. */
-  readonly #outer = callingHandler();
+  readonly #input: HandlerInput;
+  readonly #outer: CallingHandler | undefined;
   /** A retry after a backward seek, which delivers the record too. */
   readonly #isDuplicate: boolean;
-  /** Shared by the calls that get the same records. */
-  readonly #attempts: { isBuffered: boolean };
-  #status: 'running' | 'resolved' | 'rejected' = 'running';
+  #status: CallingHandler['status'] = 'running';
   #offsets: OffsetsState = 'none';
-  /** The failure of the last transaction. */
-  #failure: { readonly error: unknown; readonly culprit: Culprit } | undefined;
-  #hasContinuedAfterCommit = false;
-  #staleTransactions = 0;
-  #abandonTransaction: ((error: unknown) => void) | undefined;
+  /** The producer that has most recently taken the offsets. */
+  #producer: object | undefined;
+  #openTransactions = 0;
+  /** Rejects the functions of transactions that are still at work. */
+  readonly #working = new Set<(error: unknown) => void>();
+  #lastFailure: TransactionFailure | undefined;
+  #culprit: Culprit = 'input';
+  /** Set once the offsets were rejected for covering dropped records: the culprit of this call's own failure, if it had one. */
+  #droppedBy: Culprit | 'anotherCall' | undefined;
+  #violation: SluiceError | undefined;
   #onOffsetsSettled: (() => void) | undefined;
 
-  /** `previous` is the failed call that this one retries. */
-  constructor(record: HandledRecord, consumer: Consumer, previous?: HandlerCall) {
-    this.#attempts = previous === undefined ? { isBuffered: false } : previous.#attempts;
+  /** `outer` is set if the loop runs inside a handler of another consumer. */
+  constructor(record: HandledRecord, consumer: Consumer, outer: CallingHandler | undefined) {
     this.#record = record;
     this.#consumer = consumer;
+    this.#input = consumer.handlerInput;
+    this.#outer = outer?.status === 'returned' ? undefined : outer;
     this.#isDuplicate = record.isSought && record.window.assigned.progress.processed < record.delivered.next;
   }
 
-  /** The record of this consumer whose handler is calling. */
-  static recordOf(consumer: Consumer): HandledRecord | undefined {
-    for (let call = handlerContext().current; call instanceof HandlerCall; call = call.#outer)
-      if (call.#consumer === consumer) return call.#record;
+  /** The call of this consumer's handler in whose async context the caller runs. */
+  static find(consumer: Consumer): HandlerCall | undefined {
+    for (let call = callingHandler(); call instanceof HandlerCall; call = call.#outer)
+      if (call.#consumer === consumer) return call;
     return undefined;
   }
 
-  /**
-   * A failed call counts as resolved once its retry has returned without a transaction, if the handler may commit from a timer.
-   * A timer inherits the context of the call that has started it, and a second late transaction indicates an interval.
-   */
-  get hasResolved(): boolean {
-    if (this.#status === 'resolved') return true;
-    return this.#attempts.isBuffered && (this.#staleTransactions > 0 || this.#consumer.handlerInput.mayFlushLater);
+  get record(): HandledRecord {
+    return this.#record;
   }
 
-  get hasRejected(): boolean {
-    return this.#status === 'rejected';
-  }
-
-  get isRunning(): boolean {
-    return this.#status === 'running';
-  }
-
-  get hasAborted(): boolean {
-    return this.#offsets === 'aborted';
+  get status(): CallingHandler['status'] {
+    return this.#status;
   }
 
   get hasCommitted(): boolean {
     return this.#offsets === 'committed';
   }
 
-  get hasContinuedAfterCommit(): boolean {
-    return this.#hasContinuedAfterCommit;
+  get hasFailedTransaction(): boolean {
+    return this.#offsets === 'aborted' || this.#lastFailure !== undefined;
+  }
+
+  /** Whether the handler has returned although the transaction with its offsets has failed. */
+  get hasCaughtAbort(): boolean {
+    return this.#status === 'returned' && (this.#offsets === 'aborted' || this.#offsets === 'unknown');
   }
 
   get culprit(): Culprit {
-    return this.#failure?.culprit ?? 'input';
+    return this.#droppedBy === undefined || this.#droppedBy === 'anotherCall' ? this.#culprit : this.#droppedBy;
   }
 
   /** See `FailedCall.isRedelivered`. */
   get isRedelivered(): boolean {
-    const isRewound = this.#offsets === 'aborted' && (this.hasResolved || this.#isDuplicate);
-    const isSuperseded = this.#offsets === 'unknown' || this.#consumer.handlerInput.isSuperseded(this.#record);
-    return isRewound || isSuperseded;
+    if (this.hasCaughtAbort || this.#offsets === 'unknown' || this.#droppedBy === 'anotherCall') return true;
+    return (this.#offsets === 'aborted' && this.#isDuplicate) || this.#input.isSuperseded(this.#record);
   }
 
   /** Rejects with the handler's error, or with that of its transaction if the handler has ignored it. */
@@ -97,40 +109,41 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
     try {
       await context.run(this, handler, input);
     } catch (error) {
-      this.#status = 'rejected';
-      await this.#onRejected(error);
+      this.#status = 'failed';
+      await this.#endTransactions(error);
+      if (this.#droppedBy === 'anotherCall') this.rewindIfAborted();
+      throw this.#violation ?? error;
     } finally {
       context.release();
     }
-    this.#status = 'resolved';
-    this.#onResolved();
+    this.#status = 'returned';
+    if (this.#offsets === 'pending')
+      await this.#endTransactions(this.#working.size > 0 ? this.#reject(offsetsOutsideCall()) : undefined);
+    this.#onReturned();
   }
 
-  /** Rejects with the error for the loop, once the fate of the call's offsets is settled. */
-  async #onRejected(error: unknown): Promise<never> {
-    // A handler with its own timeout leaves a transaction behind. That one aborts, unless it is already committing.
-    this.#abandonTransaction?.(error);
-    if (this.#offsets === 'pending') {
-      await new Promise<void>((resolve) => {
-        this.#onOffsetsSettled = resolve;
-      });
-    }
-    const reason = this.#record.window.rewound?.reason;
-    const isDetached = this.#offsets === 'none' && reason !== undefined && errorChain(error).includes(reason);
-    throw isDetached ? detachedTransaction(this.#record, error) : error;
+  /** Aborts the transactions that the call has left behind, and waits for the outcome of one that is already committing. */
+  async #endTransactions(error: unknown): Promise<void> {
+    for (const abandon of this.#working) abandon(error);
+    if (this.#offsets !== 'pending') return;
+    await new Promise<void>((resolve) => {
+      this.#onOffsetsSettled = resolve;
+    });
   }
 
   /** A handler that catches an abort relies on redelivery, as a loop does, unless it seeks to skip its records. */
-  #onResolved(): void {
-    if (this.#offsets === 'committed') return;
-    if (this.#offsets === 'none' || this.#offsets === 'pending') {
-      // An earlier attempt has already committed the output.
-      if (this.#record.state.failures.output !== 'none') return;
-      this.#attempts.isBuffered = this.#offsets === 'none';
-      this.#consumer.handlerInput.onFinishedWithoutCommit(this.#record);
+  #onReturned(): void {
+    if (this.#violation !== undefined) throw this.#violation;
+    if (this.hasCommitted) return;
+    if (this.#input.violation !== undefined) throw this.#input.violation;
+    if (this.#offsets === 'none') {
+      // The earlier calls are redelivered, and this one with them. Only counting its failure lets that end.
+      if (this.hasFailedTransaction && !this.#record.isSought && this.#input.coversEarlierCalls(this.#record))
+        throw this.#lastFailure!.error;
+      this.#input.onFinishedWithoutCommit(this.#record);
       return;
     }
-    const error = this.#failure?.error ?? supersededCall(this.#record);
+    const error = this.#lastFailure?.error ?? supersededCall(this.#record);
     const isSkipped = this.#offsets === 'aborted' && this.#record.isSought && !UnsafeTransactionError.findIn(error);
     this.rewindIfAborted();
     if (!isSkipped) throw error;
@@ -138,40 +151,75 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
 
   /** Call if no retry follows. The aborted transaction may have held the output of earlier records too. */
   rewindIfAborted(): void {
-    if (this.#offsets === 'aborted') this.#consumer.handlerInput.rewind(this.#record);
+    if (this.#offsets !== 'aborted') return;
+    if (this.#droppedBy === 'anotherCall') this.#input.rewindDropped(this.#record);
+    else this.#input.rewind(this.#record);
   }
 
-  unlessAbandoned<T>(work: Promise<T> | T): Promise<T> {
-    return new Promise((resolve, reject) => {
-      this.#abandonTransaction = reject;
-      Promise.resolve(work).then(resolve, reject);
-    });
+  /** Call before `consumer.commit`. */
+  checkManualCommit(): void {
+    if (this.#openTransactions > 0) throw this.#reject(commitInTransaction(this.#record.name));
+  }
+
+  #reject(error: SluiceError): SluiceError {
+    this.#violation ??= error;
+    return this.#input.reject(error);
+  }
+
+  async supervise<T>(work: () => Promise<T> | T): Promise<T> {
+    let abandon: (error: unknown) => void;
+    const result = await new Promise<T>((resolve, reject) => {
+      abandon = reject;
+      this.#working.add(abandon);
+      Promise.resolve(work()).then(resolve, reject);
+    }).finally(() => this.#working.delete(abandon));
+    if (this.#violation !== undefined) throw this.#violation;
+    // Another transaction may have failed since this one took the offsets.
+    if (this.#offsets === 'pending') this.#checkEarlierCalls();
+    return result;
+  }
+
+  #checkEarlierCalls(): void {
+    if (this.#input.violation !== undefined) throw this.#input.violation;
+    if (!this.#input.coversDropped(this.#record)) return;
+    this.#droppedBy ??= this.#lastFailure?.culprit ?? 'anotherCall';
+    throw outputDropped();
   }
 
   inputFrom(consumer: TransactionalConsumer): TransactionalConsumer {
     if (consumer !== this.#consumer) return this.#outer?.inputFrom(consumer) ?? consumer;
-    return this.hasResolved ? consumer : this;
+    return this.#status === 'returned' ? consumer : this;
   }
 
   onTransactionStarted(): void {
-    this.#failure &&= { error: this.#failure.error, culprit: 'input' };
-    this.#hasContinuedAfterCommit = this.#offsets === 'committed';
-    this.#consumer.handlerInput.onTransactionStarted();
+    this.#openTransactions++;
+    this.#culprit = 'input';
+    this.#input.onTransactionStarted();
     this.#outer?.onTransactionStarted();
   }
 
-  onTransactionFailed(error: unknown, culprit: Culprit): void {
-    this.#failure = { error, culprit };
-    this.#outer?.onTransactionFailed(error, culprit);
+  onTransactionEnded(failure?: TransactionFailure): void {
+    this.#openTransactions--;
+    this.#outer?.onTransactionEnded(failure);
+    if (failure === undefined) return;
+    this.#lastFailure = failure;
+    this.#culprit = failure.culprit;
+    this.#input.drop(this.#record, { includesRunning: this.#status !== 'running' });
   }
 
-  consumedOffsets(): InputOffsets {
-    if (this.#status === 'rejected')
-      this.#consumer.handlerInput.onStaleTransaction(this.#record, { isFirst: this.#staleTransactions++ === 0 });
-    if (this.#status === 'rejected' || this.#offsets === 'unknown') throw supersededCall(this.#record);
+  onStrayFailure(): void {
+    this.#input.drop(this.#record);
+  }
+
+  consumedOffsets(producer?: object): InputOffsets {
+    if (this.#status === 'failed' || this.#offsets === 'unknown') throw supersededCall(this.#record);
+    if (this.hasCommitted || (this.#offsets === 'pending' && producer !== this.#producer))
+      throw this.#reject(secondTransaction(this.#record.name));
     try {
       if (this.#isDuplicate) throw supersededCall(this.#record);
-      const consumed = this.#consumer.handlerInput.offsetsOf(this.#record);
+      const consumed = this.#input.offsetsOf(this.#record);
+      this.#checkEarlierCalls();
+      this.#producer = producer;
       this.#setOffsets('pending');
       return consumed;
     } catch (error) {
@@ -187,25 +235,16 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
 
   rewind(): void {
     this.#setOffsets('aborted');
-    // The handler did not wait for its transaction, so the loop has moved on.
-    if (this.hasResolved) this.rewindIfAborted();
   }
 
   onUnknownOutcome(consumed: InputOffsets): void {
-    if (this.#offsets !== 'committed') this.#consumer.handlerInput.onUnknownOutcome(this.#record, consumed);
+    this.#input.onUnknownOutcome(this.#record, consumed);
     this.#setOffsets('unknown');
   }
 
-  /** No later transaction undoes a commit. */
+  /** No other transaction undoes a commit. */
   #setOffsets(state: OffsetsState): void {
-    if (this.#offsets !== 'committed') this.#offsets = state;
+    if (!this.hasCommitted) this.#offsets = state;
     this.#onOffsetsSettled?.();
   }
-}
-
-/** The transaction has rewound the consumer behind the loop's back, and its offsets never include the running call. */
-function detachedTransaction({ name }: HandledRecord, cause: unknown): SluiceError {
-  const message = `the transaction for ${name} was started outside its handler's async context, so it is not exactly-once`;
-  const remedy = 'Call transaction() directly in the handler, without a task queue. Handlers can share a producer.';
-  return new UnsafeTransactionError('TRANSACTION_ABORTED', message, { cause, remedy });
 }

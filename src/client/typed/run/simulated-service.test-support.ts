@@ -17,10 +17,11 @@ export class SimulatedService extends SimulatedConsumers {
   readonly output: string[] = [];
   /** The records of the topic `failed`. */
   readonly deadLetters: { readonly value: string; readonly error: string }[] = [];
-  /** The error codes of the next requests. With `afterCommit`, the transaction commits nevertheless. */
-  readonly failures: Record<'init' | 'offsets' | 'commit' | 'afterCommit', number[]> = {
+  /** The error codes of the next requests. With `beforeCommit`, the transaction stays open. With `afterCommit`, it commits nevertheless. */
+  readonly failures: Record<'init' | 'offsets' | 'beforeCommit' | 'commit' | 'afterCommit', number[]> = {
     init: [],
     offsets: [],
+    beforeCommit: [],
     commit: [],
     afterCommit: [],
   };
@@ -75,6 +76,7 @@ export class SimulatedService extends SimulatedConsumers {
       return { topics: topics.map((topic) => ({ ...topic, partitions })) };
     });
     brokers.serve(endTxn, ({ transactionalId, committed }) => {
+      if (committed && failures.beforeCommit.length > 0) return { errorCode: failures.beforeCommit.shift()! };
       const effects = this.#pending.get(transactionalId)!.splice(0);
       if (!committed) return { errorCode: 0 };
       if (failures.commit.length > 0) return { errorCode: failures.commit.shift()! };

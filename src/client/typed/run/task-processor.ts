@@ -2,13 +2,13 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import { type Backoff, backoffMs } from '../../../common/base/scheduling/waiting.ts';
 import { shown } from '../../base/arguments.ts';
 import { describeError, errorChain } from '../../base/describe-error.ts';
-import { handlerContext } from '../../cluster/calling-handler.ts';
+import { callingHandler, handlerContext } from '../../cluster/calling-handler.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { ConsumerCore } from '../../consumer/consumer-core.ts';
 import type { HandledRecord } from '../../consumer/handlers/handled-records.ts';
 import { UnsafeTransactionError } from '../../consumer/handlers/unsafe-transaction-error.ts';
 import { warnOfDeadLetterSetup } from './dead-letter-check.ts';
-import { DeadLetterWriter } from './dead-letter-writer.ts';
+import { type CreateProducer, DeadLetterWriter } from './dead-letter-writer.ts';
 import {
   type Circumstances,
   decideAfterFailure,
@@ -38,6 +38,7 @@ export interface ProcessorParts<Input> {
   /** Whether the loop takes no more records. */
   readonly isLoopEnding: () => boolean;
   readonly onTransientFailure: () => void;
+  readonly createProducer: CreateProducer;
 }
 
 /** Calls the handler until a task is done, and carries out what `decideAfterFailure` decides. */
@@ -48,6 +49,8 @@ export class TaskProcessor<Input> {
   readonly #closed = new AbortController();
   /** Whether commits need to know their handler. That slows down all promises, so only manual commits do. */
   readonly #tracksCalls: boolean;
+  /** The call of another consumer's handler that has started this loop. */
+  readonly #outer = callingHandler();
   readonly #backoff: Backoff;
   readonly #classifyError: ErrorHandlingOptions<Input>['classifyError'];
   readonly #deadLetters: DeadLetterWriter | undefined;
@@ -61,7 +64,7 @@ export class TaskProcessor<Input> {
     this.#backoff = { firstMs, maxMs };
     this.#classifyError = options.classifyError;
     if (deadLetterTopic !== undefined)
-      this.#deadLetters = new DeadLetterWriter(cluster, deadLetterTopic, (topic) => consumer.reads(topic));
+      this.#deadLetters = new DeadLetterWriter(parts.createProducer, deadLetterTopic, (topic) => consumer.reads(topic));
     this.#reporter = new FailureReporter(cluster, options.onError ?? undefined);
     this.scheduler = new RetryScheduler(cluster.dependencies.clock, maxMs);
     this.#tracksCalls = consumer.commitsManually;
@@ -75,7 +78,7 @@ export class TaskProcessor<Input> {
     const { handled } = task;
     const redelivery = this.#tracksCalls ? consumer.handlerInput.redeliveryOf(handled) : undefined;
     if (redelivery?.hasBoundaryAfter(handled.offset)) task.splitAt(redelivery.boundaries);
-    for (let call: HandlerCall | undefined; ; handled.state.callAgain(this.#nowMs())) {
+    for (; ; handled.state.callAgain(this.#nowMs())) {
       if (redelivery?.isDeadLetter(handled.delivered) && task.inputKind === 'record') {
         handled.state.onReturned();
         const outcome = await this.#passDeadLetter(task);
@@ -83,21 +86,18 @@ export class TaskProcessor<Input> {
         return outcome;
       }
       const input = task.input();
-      const isRetry = handled.state.failures.total > 0;
-      if (this.#tracksCalls) call = new HandlerCall(handled, consumer, isRetry ? call : undefined);
+      const call = this.#tracksCalls ? new HandlerCall(handled, consumer, this.#outer) : undefined;
       try {
         await (call === undefined ? handler(input) : call.run(handler, input));
       } catch (error) {
-        handled.state.onFailed(error, consumer.handlerInput.takeEarlierFailures(handled));
+        handled.state.onFailed(error, consumer.handlerInput.redeliveryOf(handled)?.takeFailures(handled.delivered));
         // `onError` is not told of an error that the handler has caught.
-        if (!call?.hasResolved) void this.#reporter.onFailure(error, input, handled);
+        if (!call?.hasCaughtAbort) void this.#reporter.onFailure(error, input, handled);
         const outcome = await this.#onFailure(task, error, call);
         if (outcome === undefined) continue;
         return outcome;
       }
       handled.state.onReturned();
-      // The retry may have skipped its transaction, so the commit that was reverted is restored.
-      if (handled.state.failures.output !== 'none') await consumer.handlerInput.commitCall(handled);
       if (this.scheduler.onSuccess()) this.#reporter.onRecovered(handled);
       const outcome = task.advance() ? await this.#beforeNextRange(task) : 'finished';
       if (outcome !== undefined) return outcome;
@@ -122,17 +122,23 @@ export class TaskProcessor<Input> {
   /** Resolves with undefined when the handler is to be called again. */
   async #onFailure(task: Task<Input>, thrown: unknown, call: HandlerCall | undefined): Promise<Outcome | undefined> {
     const { handled } = task;
+    const { handlerInput } = this.#parts.consumer;
     if (this.#parts.consumer.handled.isAbandoned) return 'givenUp';
-    if (call?.hasCommitted) handled.state.markOutput(call.hasContinuedAfterCommit ? 'partial' : 'complete');
     const { kind, error } = this.#classify(thrown, call);
-    const failed = { kind, ...this.#describe(task, error, call) };
-    const action = decideAfterFailure(failed, this.#policy);
+    const action = decideAfterFailure({ kind, ...this.#describe(task, error, call) }, this.#policy);
     if (action === 'wait' || action === 'giveUp') this.#onTransientFailure(handled);
     else handled.state.markCounted();
-    if (call?.hasCommitted && action !== 'moveOn' && action !== 'stopAfter') await this.#revertCommit(handled, error);
-    else if (this.#parts.consumer.handlerInput.mayHaveBuffered(handled)) this.#reporter.onPossibleBuffer(handled);
-    if (call?.hasAborted && this.#parts.consumer.handlerInput.coversEarlierCalls(handled))
-      if (action !== 'stop' && action !== 'giveUp') return this.#redeliver(task, action, error);
+    if (call !== undefined && !call.hasCommitted) {
+      handlerInput.drop(handled);
+      if (action === 'retry' || action === 'wait' || action === 'giveUp') handlerInput.keepFailures(handled);
+      if (
+        call.hasFailedTransaction &&
+        handlerInput.coversEarlierCalls(handled) &&
+        action !== 'stop' &&
+        action !== 'giveUp'
+      )
+        return this.#redeliver(task, action, error);
+    }
     switch (action) {
       case 'retry':
       case 'wait':
@@ -143,29 +149,42 @@ export class TaskProcessor<Input> {
       case 'split':
         task.split();
         // A call that has timed out can still cause a rewind, after which the whole batch would time out again.
-        if (this.#tracksCalls) this.#parts.consumer.handlerInput.keepBoundaries(handled, task.boundaries());
+        if (this.#tracksCalls) handlerInput.keepBoundaries(handled, task.boundaries());
         return this.#beforeNextRange(task);
       case 'deadLetter':
-        await this.#writeDeadLetter(task, error);
+        await (call?.hasCommitted ? this.#deadLetterCommitted(task, error) : this.#writeDeadLetter(task, error));
         return this.#passDeadLetter(task);
-      case 'moveOn':
-        this.#reporter.onLeftCommitted(error, handled);
-        await this.#parts.consumer.handlerInput.commitCall(handled);
-        return task.advance() ? this.#beforeNextRange(task) : 'finished';
       case 'stopAfter':
-        this.#reporter.onLeftCommitted(error, handled);
-        await this.#parts.consumer.handlerInput.commitCall(handled);
-        if (!task.advance()) this.#parts.consumer.handled.finish(handled);
-        throw error;
+        this.#reporter.onWorkSkipped(error, handled);
+        task.advance();
+        this.#parts.consumer.handled.finish(handled);
+        throw failedAfterCommit(handled, error, 'a restart continues after it');
+      case 'moveBack': {
+        const outcome = (await this.#moveBack(handled, error))
+          ? 'the group has moved back, so a restart repeats its output'
+          : 'the group could not be moved back, so a restart skips its remaining work';
+        throw kind === 'fatal' ? error : failedAfterCommit(handled, error, outcome);
+      }
       case 'stop':
         call?.rewindIfAborted();
         throw error;
     }
   }
 
-  async #revertCommit(handled: HandledRecord, error: unknown): Promise<void> {
+  async #moveBack(handled: HandledRecord, error: unknown): Promise<boolean> {
     const isReverted = await this.#parts.consumer.handlerInput.revertCommit(handled);
-    this.#reporter.onFailureAfterCommit(error, handled, isReverted);
+    if (!isReverted) this.#reporter.onWorkSkipped(error, handled);
+    return isReverted;
+  }
+
+  async #deadLetterCommitted(task: Task<Input>, error: unknown): Promise<void> {
+    try {
+      await this.#writeDeadLetter(task, failedAfterCommit(task.handled, error, 'a redrive repeats its output'));
+    } catch (rejection) {
+      // Without a dead letter, only the next run can finish the work.
+      await this.#moveBack(task.handled, error);
+      throw rejection;
+    }
   }
 
   /** The handler may have emptied a buffer into the aborted transaction, and only a redelivery fills it again. */
@@ -179,12 +198,11 @@ export class TaskProcessor<Input> {
     } else if (action === 'deadLetter') {
       try {
         await this.#writeDeadLetter(task, error);
-        handlerInput.skipOnRedelivery(handled, error);
       } finally {
         handlerInput.rewind(handled);
       }
     } else {
-      handlerInput.rewindForRetry(handled);
+      handlerInput.rewind(handled);
       await this.#backOff(handled, action === 'retry' ? 'counted' : 'transient');
     }
     return 'givenUp';
@@ -195,16 +213,16 @@ export class TaskProcessor<Input> {
       input: task.inputKind,
       usedRetries: task.handled.state.failures.counted,
       isRedelivered: call?.isRedelivered ?? false,
-      isOutputComplete: !task.isBatch && task.handled.state.failures.output === 'complete',
+      committed: call?.hasCommitted ? (task.isBatch ? 'batch' : 'record') : undefined,
       culprit: errorChain(error).some(isProducerMisuse) ? 'producer' : (call?.culprit ?? 'input'),
     };
   }
 
   /** A fatal error replaces the handler's. */
   #classify(error: unknown, call: HandlerCall | undefined): { kind: FailedCall['kind']; error: unknown } {
-    const unsafe = UnsafeTransactionError.findIn(error);
+    const unsafe = this.#parts.consumer.handlerInput.violation ?? UnsafeTransactionError.findIn(error);
     if (unsafe !== undefined) return { kind: 'fatal', error: unsafe };
-    if (call?.hasResolved) return { kind: 'transient', error };
+    if (call?.hasCaughtAbort) return { kind: 'transient', error };
     // A record that cannot be deserialized would fail again on every retry.
     if (error instanceof SluiceError && error.code === 'DESERIALIZATION_FAILED') return { kind: 'permanent', error };
     try {
@@ -227,6 +245,7 @@ export class TaskProcessor<Input> {
     const writer = this.#deadLetters!;
     await writer.write(task.original(), error);
     this.#reporter.onDeadLetter(error, task.handled, writer.topic);
+    if (this.#tracksCalls) this.#parts.consumer.handlerInput.skipOnRedelivery(task.handled, error);
   }
 
   async #passDeadLetter(task: Task<Input>): Promise<Outcome | undefined> {
@@ -274,6 +293,12 @@ export class TaskProcessor<Input> {
       hasRecovered: this.scheduler.hasRecovered,
     };
   }
+}
+
+/** The advice is part of the message, which is all that a dead letter and the log show. */
+function failedAfterCommit({ name }: HandledRecord, cause: unknown, outcome: string): SluiceError {
+  const message = `the handler failed after its transaction had committed ${name}. It is not retried, and ${outcome}. Move this work before the transaction, or catch its errors: ${describeError(cause)}`;
+  return new SluiceError('FAILED_AFTER_COMMIT', message, { cause });
 }
 
 function isProducerMisuse(error: unknown): boolean {
