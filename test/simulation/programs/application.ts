@@ -46,6 +46,7 @@ export class Application {
   readonly #timeScale: number;
   readonly #originMs: number;
   readonly #attempts = new Map<number, number>();
+  readonly #release = { isFixed: false };
   #members = 0;
   #lastSend: Promise<void> = Promise.resolve();
 
@@ -92,6 +93,7 @@ export class Application {
       program: this.#program,
       nowMs: () => this.nowMs,
       attempts: this.#attempts,
+      release: this.#release,
       note: (entry) => this.note({ member, ...entry }),
       sleep: (ms) => this.#sleep(ms, clock),
       block: (ms) => this.#options.block?.(member, ms) ?? this.#sleep(ms, clock),

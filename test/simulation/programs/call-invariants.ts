@@ -1,7 +1,8 @@
 /** How the calls of a program end, and what the client tells it. */
 import { type Facts, violation } from './facts.ts';
 import { isPlanned } from './handler.ts';
-import { isRun, recordsOf } from './program.ts';
+import { isRun, movesBack, recordsOf } from './program.ts';
+import { isRejection } from './untidy-handlers.ts';
 
 /** It allows for a backoff, because the first transaction waits for its coordinator, and later ones for markers. */
 const MAX_SEND_MS = 2000;
@@ -36,10 +37,13 @@ export function checkSends(facts: Facts): void {
 
 /** Without a fault, only the error of a handler ends a loop, and only if there is no other place for its record. */
 export function checkCrashes(facts: Facts): void {
-  const { api, hasDeadLetters } = facts.evidence.program;
+  const { program } = facts.evidence;
+  const { api, hasDeadLetters } = program;
   for (const { member, error, atMs, restarts } of facts.entries('crashed')) {
     // KafkaJS reports an outage with a crash and a restart.
     if (restarts && facts.isHarmed(member, atMs)) continue;
+    if (isRejection(program, error) && (program.transaction?.style !== 'worksAfterCommit' || movesBack(program)))
+      continue;
     if (isPlanned(error) ? !hasDeadLetters && api !== 'worker' : mayEnd(facts, member, atMs, error)) continue;
     throw violation('no needless error', `the loop of m${member} ends at ${atMs} ms: ${error}`);
   }
@@ -74,7 +78,8 @@ export function checkSilence(facts: Facts): void {
     throw violation('no silence', `m${calm.member} cannot go on at ${calm.atMs} ms, but says: ${calm.reason}`);
   checkOutageWarnings(facts);
   const failure = facts.entries('failed').find(({ member, atMs }) => !facts.isHarmed(member, atMs));
-  if (!isRun(program.api) || failure === undefined) return;
+  // The loop does not learn of a failure that the call itself overcomes.
+  if (!isRun(program.api) || failure === undefined || program.transaction?.style === 'retriesInCall') return;
   const reports =
     program.onError === 'absent'
       ? warnings.filter((each) => each.startsWith('the handler failed'))

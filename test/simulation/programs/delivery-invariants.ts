@@ -1,7 +1,17 @@
 /** Which records reach handlers, how often and in which order. */
 
 import { type Attempt, type Facts, nameOf, violation } from './facts.ts';
-import { commitsAhead, FOR_GOOD, hasBatches, hasResults, isFilteredOut, isKafkaJS, recordsOf } from './program.ts';
+import {
+  buffersRecords,
+  commitsAhead,
+  FOR_GOOD,
+  hasBatches,
+  hasResults,
+  isFilteredOut,
+  isKafkaJS,
+  movesBack,
+  recordsOf,
+} from './program.ts';
 
 /** Timestamps are whole milliseconds. */
 const ROUNDING_MS = 1;
@@ -77,7 +87,18 @@ export function checkLastCommits(facts: Facts): void {
 function mayRepeat(facts: Facts, { id, member, partition, offset, startMs }: Attempt, againMs: number): boolean {
   const { api, protocol, transaction } = facts.evidence.program;
   // These records are finished before a transaction commits them, so every abort and rebalance redelivers them.
-  if (isFilteredOut(facts.evidence.program, id) || transaction?.style === 'flushesFromTimer') return true;
+  if (isFilteredOut(facts.evidence.program, id) || buffersRecords(facts.evidence.program)) return true;
+  // A rejection aborts or reverts the transactions of its member, even during `close`.
+  if (
+    transaction?.style === 'transactionPerRecord' ||
+    transaction?.style === 'losesContext' ||
+    transaction?.style === 'commitsInTransaction'
+  )
+    return true;
+  // After a failure, the next transaction aborts if it would commit filtered records.
+  const failures = [...facts.entries('failed'), ...facts.entries('unavailable')];
+  if (transaction?.style === 'filters' && failures.some((each) => each.member === member && each.atMs <= againMs))
+    return true;
   const isBetween = ({ atMs }: { atMs: number }): boolean => atMs >= startMs && atMs <= againMs;
   // A loop finishes its batch even if the partition is lost meanwhile.
   const batch =
@@ -95,7 +116,7 @@ function mayRepeat(facts: Facts, { id, member, partition, offset, startMs }: Att
   if (hasResults(facts.evidence.program) && protocol === 'cooperative' && hasRejoined) return true;
   if (facts.entries('sought').some((seek) => seek.partition === partition && seek.offset <= offset && isBetween(seek)))
     return true;
-  return [...facts.entries('failed'), ...facts.entries('unavailable')].some((failure) => {
+  return failures.some((failure) => {
     if (failure.member !== member) return false;
     if (api === 'process') return isBetween(failure);
     if (failure.partition !== partition) return false;
@@ -176,7 +197,9 @@ export function checkDeadLetters(facts: Facts): void {
     const isUndecodable = recordsOf(program).some(({ id, oddity }) => id === letter.id && oddity === 'undecodable');
     const isPoison =
       action?.kind === 'fail' && (action.times === FOR_GOOD || (action.isRejected && program.classifiesErrors));
-    if (!isUndecodable && !isPoison && program.retries !== 0) throw fail('is a good record');
+    const hasRetries =
+      program.retries !== 0 && (program.transaction?.style !== 'worksAfterCommit' || program.api === 'runBatches');
+    if (!isUndecodable && !isPoison && hasRetries) throw fail('is a good record');
     if (letter.atMs < -ROUNDING_MS) throw fail('is as old as the record');
     if (!originals.some(({ timestamp }) => timestamp === letter.timestamp || letter.headers.includes(`${timestamp}`)))
       throw fail('lacks the original time');
@@ -230,7 +253,11 @@ export function checkResults(facts: Facts): void {
   const letters = countIds(deadLetters);
   for (const [id, copies] of countIds(log.filter((each) => facts.needsResult(each)))) {
     const [written, dead] = [results.get(id) ?? 0, letters.get(id) ?? 0];
-    if (written + dead === copies || isAtLeastOnce(facts, id, written + dead > copies)) continue;
+    if (
+      written + dead === copies ||
+      (written + dead < copies ? facts.mayBeCutOff({ id }) : mayDuplicate(facts, id, written > copies))
+    )
+      continue;
     const isHarmed = facts.attempts.some(
       (each) => each.id === id && facts.isHarmed(each.member, each.startMs, Infinity),
     );
@@ -240,11 +267,13 @@ export function checkResults(facts: Facts): void {
   }
 }
 
-/** The weaker guarantee of the handlers that the docs exclude from exactly-once. */
-function isAtLeastOnce(facts: Facts, id: number, isDuplicate: boolean): boolean {
+/** The weaker guarantee of untidy handlers. Without `isOutput`, only dead letters are in excess. */
+function mayDuplicate(facts: Facts, id: number, isOutput: boolean): boolean {
   const { program } = facts.evidence;
-  if (!isDuplicate) return facts.mayBeCutOff({ id });
-  if (!commitsAhead(program)) return program.transaction?.style === 'flushesFromTimer';
+  // A handler that has yet to start a transaction in a call does not commit its dead letters.
+  if (!commitsAhead(program))
+    return buffersRecords(program) || (program.transaction?.style === 'losesContext' && !isOutput);
+  if (isOutput && !movesBack(program)) return false;
   const failed = new Set([...facts.entries('failed'), ...facts.entries('unavailable')].map((each) => each.id));
   const aborts = facts.entries('transacted').filter(({ isCommitted }) => !isCommitted);
   const calls = facts.entries('committingAhead').filter(({ records }) => records.some((each) => each.id === id));

@@ -4,7 +4,8 @@ import { InvariantViolation } from '../cluster-invariants.ts';
 import { CONDITION_RULES } from './conditions.ts';
 import type { Evidence, StoredRecord } from './evidence.ts';
 import type { Delivery, Entry, Place } from './history.ts';
-import { type Action, hasResults, isFilteredOut, isKafkaJS, isRun, type Timed } from './program.ts';
+import { type Action, buffersRecords, hasResults, isFilteredOut, isKafkaJS, isRun, type Timed } from './program.ts';
+import { isRejection } from './untidy-handlers.ts';
 
 /** One call of the handler. */
 export interface Attempt extends Delivery {
@@ -28,7 +29,7 @@ const AFTERMATH_MS = 10_000;
 export const TRANSACTION_TIMEOUT_MS = 60_000;
 /** The longest call of a handler that commits ahead of its work. */
 const MAX_CALL_MS = 30_000;
-const SKIPPED_WORK = /offset (\d+) of \w+-(\d+) and has no retries left/;
+const SKIPPED_WORK = /the group stays past offset (\d+) of \w+-(\d+)/;
 const MAX_OFFSET = 100_000;
 
 export function violation(invariant: string, text: string): InvariantViolation {
@@ -90,11 +91,19 @@ export class Facts {
   }
 
   /** Whether the record must have one result or be a dead letter. A program that seeks or commits by itself gives that up. */
-  needsResult({ id, partition }: Delivery): boolean {
-    if (isFilteredOut(this.evidence.program, id)) return false;
+  needsResult({ id, partition, offset }: Delivery): boolean {
+    if (isFilteredOut(this.evidence.program, id) || this.#awaitsFlush({ partition, offset })) return false;
     const movesOffsets = ({ action, ...place }: Attempt): boolean =>
       action?.kind === 'commit' || (action?.kind === 'seek' && place.partition === partition);
     return hasResults(this.evidence.program) && !this.#actions.some(movesOffsets);
+  }
+
+  /** The last records of a buffer stay uncommitted, unless the program has been fixed. */
+  #awaitsFlush({ partition, offset }: Place): boolean {
+    const { program, commits } = this.evidence;
+    if (!buffersRecords(program) || this.entries('crashed').some(({ error }) => isRejection(program, error)))
+      return false;
+    return !commits.some((each) => each.partition === partition && each.offset > offset);
   }
 
   /** Whether a crash or a lost partition may have cut off the work on a record that was already committed. */

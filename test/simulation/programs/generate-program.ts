@@ -52,7 +52,7 @@ export function generateProgram(seed: number, choices: ProgramChoices = {}): Pro
   const failing = withErrorHandling(program, dice);
   if (!dice.oneIn(isRun(program.api) ? 2 : 4)) return dice.oneIn(3) ? withManualCommits(failing, dice) : failing;
   const transactional = withTransaction(failing, dice);
-  return isRun(program.api) && dice.oneIn(2) ? withHandlerStyle(transactional, dice) : transactional;
+  return isRun(program.api) && !dice.oneIn(3) ? withHandlerStyle(transactional, dice) : transactional;
 }
 
 function drawProgram(dice: Dice, seed: number, { apis = APIS, conditions = CONDITIONS }: ProgramChoices): Program {
@@ -178,7 +178,8 @@ function withTransaction(program: Program, dice: Dice): Program {
 function withHandlerStyle(program: Program, dice: Dice): Program {
   const { api, transaction, batching, hasDeadLetters } = program;
   if (transaction === undefined || program.isSynchronous) return program;
-  const style = dice.pick(...HANDLER_STYLES.filter((each) => api === 'runBatches' || each !== 'transactionPerRecord'));
+  const common = HANDLER_STYLES.filter((each) => each !== 'transactionPerRecord');
+  const style = api === 'runBatches' && dice.oneIn(4) ? 'transactionPerRecord' : dice.pick(...common);
   const hasTimer = style === 'flushesFromTimer';
   const styled: Program = {
     ...program,
@@ -198,8 +199,8 @@ function withHandlerStyle(program: Program, dice: Dice): Program {
       ? !action.isRejected || worksInTransaction(Number(id))
       : action.kind === 'send' || action.kind === 'close' || (action.kind === 'slow' && action.forMs <= 12_000),
   );
-  // Few programs have a transaction per record, so they would rarely meet this option.
-  const hasNoRetries = style === 'transactionPerRecord' && program.retries === undefined && dice.oneIn(3);
+  // Few programs have each style, so they would rarely meet this option.
+  const hasNoRetries = program.retries === undefined && dice.oneIn(4);
   return { ...styled, ...(hasNoRetries && { retries: 0 }), actions: Object.fromEntries([...failures, ...actions]) };
 }
 

@@ -8,6 +8,8 @@ export interface MemberContext {
   readonly program: Program;
   /** By the id of the record. All members share it, like a database. */
   readonly attempts: Map<number, number>;
+  /** Shared too. Once a loop has rejected the handler's style, new members run one transaction in each call. */
+  readonly release: { isFixed: boolean };
   nowMs(): number;
   note(entry: MemberEntry): void;
   sleep(ms: number): Promise<void>;

@@ -24,7 +24,7 @@ import {
   type Program,
   recordsOf,
 } from './program.ts';
-import { untidyHandler } from './untidy-handlers.ts';
+import { isRejection, untidyHandler } from './untidy-handlers.ts';
 
 export const NAMES: Names = { topic: 'orders', groupId: 'orders', outputTopic: 'output' };
 /** It is also the default of the queue. */
@@ -101,14 +101,16 @@ export class NativeMember implements Member {
     return this.#ended;
   }
 
-  /** The program starts its loop again after an error of its own. After any other, the process is replaced. */
+  /** The program starts its loop again after an error of its own. After any other, the process is replaced, and a rejected handler is fixed. */
   async #supervise(loop: () => Promise<void>): Promise<void> {
-    const { note, sleep, replace } = this.#context;
+    const { note, sleep, replace, program, release } = this.#context;
     while (!this.#isClosing) {
       const error = await loop().then(() => 'the loop has ended by itself', messageOf);
       if (this.#isClosing) return;
       note({ type: 'crashed', error });
-      if (!isPlanned(error)) return void sleep(REPLACE_MS).then(replace);
+      const isRejected = isRejection(program, error);
+      release.isFixed ||= isRejected;
+      if (isRejected || !isPlanned(error)) return void sleep(REPLACE_MS).then(replace);
       await sleep(RESTART_MS);
       note({ type: 'restarted' });
     }
@@ -198,14 +200,15 @@ export class NativeMember implements Member {
         () => records,
         (own) => work(records, own),
       );
-    const style = this.#context.program.transaction?.style;
+    const style = this.#context.release.isFixed ? undefined : this.#context.program.transaction?.style;
     const isClosing = () => this.#isClosing;
     const steps = {
       deliveryOf,
       isClosing,
       work,
       workInTransaction,
-      transact: (take) => call(take, async () => undefined),
+      transact: (take, inside = async () => undefined) => call(take, inside),
+      commit: () => consumer.commit(),
     };
     const handler = style === undefined ? workInTransaction : untidyHandler(style, this.#context, steps);
     if (api !== 'runBatches') return () => consumer.run((record) => handler([record]), options);

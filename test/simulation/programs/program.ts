@@ -71,7 +71,16 @@ export interface Program {
   };
 }
 
-export const HANDLER_STYLES = ['worksAfterCommit', 'transactionPerRecord', 'filters', 'flushesFromTimer'] as const;
+export const HANDLER_STYLES = [
+  'worksAfterCommit',
+  'transactionPerRecord',
+  'filters',
+  'flushesFromTimer',
+  'buffers',
+  'retriesInCall',
+  'commitsInTransaction',
+  'losesContext',
+] as const;
 export type HandlerStyle = (typeof HANDLER_STYLES)[number];
 
 export const SERVICE_LIMITS = ['olderVersions', 'smallRequests'] as const;
@@ -172,6 +181,20 @@ export function isFilteredOut({ transaction }: Program, id: number): boolean {
 /** Whether a transaction commits records before their work is done. */
 export function commitsAhead({ transaction }: Program): boolean {
   return transaction?.style === 'worksAfterCommit' || transaction?.style === 'transactionPerRecord';
+}
+
+/** Whether a failure after the commit can move the group back. Otherwise, its record stays committed. */
+export function movesBack({ api, outage, retries }: Program): boolean {
+  return api === 'runBatches' || outage !== undefined || retries === Infinity;
+}
+
+/** Whether the handler keeps records for the transaction of a later call or a timer. */
+export function buffersRecords({ transaction }: Program): boolean {
+  return (
+    transaction?.style === 'buffers' ||
+    transaction?.style === 'retriesInCall' ||
+    transaction?.style === 'flushesFromTimer'
+  );
 }
 
 export function recordsOf({ backlog, sends }: Pick<Program, 'backlog' | 'sends'>): PlannedRecord[] {

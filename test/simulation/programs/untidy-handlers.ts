@@ -1,7 +1,8 @@
 /** Transactional handlers that depart from one transaction per call, as real applications do. */
+import { AsyncResource } from 'node:async_hooks';
 import type { MemberContext } from './handler.ts';
 import type { Delivery } from './history.ts';
-import { type HandlerStyle, isFilteredOut } from './program.ts';
+import { type HandlerStyle, isFilteredOut, type Program } from './program.ts';
 
 const FLUSH_MS = 500;
 const BUSY_POLL_MS = 10;
@@ -13,8 +14,25 @@ export interface HandlerSteps<R> {
   work(records: readonly R[]): Promise<void>;
   /** Writes the results of the records and commits the consumer's offsets. The work is part of the transaction. */
   workInTransaction(records: readonly R[]): Promise<void>;
-  /** The same without the work. The records are taken when the transaction has begun. */
-  transact(take: () => readonly R[]): Promise<void>;
+  /** The same with other work, or none. The records are taken when the transaction has begun. */
+  transact(take: () => readonly R[], work?: () => Promise<void>): Promise<void>;
+  /** Calls `consumer.commit()`. */
+  commit(): Promise<void>;
+}
+
+/** The errors with which a loop may reject each style. The others must keep running. */
+const REJECTIONS: Partial<Record<HandlerStyle, RegExp>> = {
+  worksAfterCommit: /after its transaction had committed .* moved back/,
+  transactionPerRecord: /in a second transaction|after its transaction had committed .* moved back/,
+  flushesFromTimer: /must be part of a running call/,
+  commitsInTransaction: /consumer\.commit\(\) during its transaction/,
+  // Without their context, handlers do not take turns with a producer.
+  losesContext: /must be part of a running call|already has an open transaction/,
+};
+
+/** Whether the loop has ended because of the handler's style, so that only a fixed program can go on. */
+export function isRejection({ transaction }: Program, error: string): boolean {
+  return (transaction?.style && REJECTIONS[transaction.style]?.test(error)) ?? false;
 }
 
 type Handler<R> = (records: readonly R[]) => Promise<void>;
@@ -40,12 +58,50 @@ export function untidyHandler<R>(style: HandlerStyle, context: MemberContext, st
           ? steps.work(records)
           : steps.workInTransaction(records);
     case 'flushesFromTimer':
+      return timedHandler(context, steps);
+    case 'buffers':
+    case 'retriesInCall':
       return bufferingHandler(context, steps);
+    case 'commitsInTransaction':
+      return (records) =>
+        steps.transact(
+          () => records,
+          // The program ignores the error, and the loop must end nevertheless.
+          () =>
+            steps
+              .commit()
+              .catch(() => undefined)
+              .then(() => steps.work(records)),
+        );
+    case 'losesContext':
+      return AsyncResource.bind(steps.workInTransaction);
   }
 }
 
+/** Every third call empties the buffer, and can then fail before or in its transaction. Concurrent handlers share no buffer. */
+function bufferingHandler<R>({ program }: MemberContext, steps: HandlerSteps<R>): Handler<R> {
+  const buffers: R[][] = [];
+  return async (records) => {
+    const { id, partition } = steps.deliveryOf(records.at(-1)!);
+    const index = program.concurrency > 1 ? partition : 0;
+    buffers[index] ??= [];
+    if (id % 3 !== 0) return steps.work(records).then(() => void buffers[index]!.push(...records));
+    const taken = [...records, ...buffers[index].splice(0)];
+    if (id % 2 === 0) return steps.work(records).then(() => steps.transact(() => taken));
+    try {
+      await steps.transact(
+        () => taken,
+        () => steps.work(records),
+      );
+    } catch (error) {
+      if (program.transaction?.style !== 'retriesInCall') throw error;
+      await steps.workInTransaction(records).catch(() => Promise.reject(error));
+    }
+  };
+}
+
 /** The timer starts before the work, so it can inherit the context of a call that fails. */
-function bufferingHandler<R>({ sleep }: MemberContext, steps: HandlerSteps<R>): Handler<R> {
+function timedHandler<R>({ sleep }: MemberContext, steps: HandlerSteps<R>): Handler<R> {
   const buffer: R[] = [];
   let [hasTimer, isBusy] = [false, false];
   let flushing = Promise.resolve();
