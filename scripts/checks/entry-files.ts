@@ -18,13 +18,15 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     tls/principal-mapping tls/stores tls/tls-options`,
   'client/admin': `*`,
   'client/base': `*`,
-  'client/cluster': `api-versions broker-connection calling-handler cluster committed-offsets coordinator-link
+  'client/cluster': `api-versions broker-connection cluster committed-offsets coordinator-link
     dependencies find-coordinator list-offsets metadata-cache offset-request retry-policy silent-brokers
     transactional-consumer unreachable`,
   'client/consumer': `assignment/assigned-partition consumer-core consumer-counters consumer-events consumer-options fetching/fetch-errors
-    fetching/fetch-request fetching/fetch-session fetching/fetched-batch fetching/fetcher handlers/handled-records handlers/handler-input fetching/joined-batch fetching/options fetching/read-position fetching/reader
-    delivery/received-batch delivery/received-record delivery/record-delivery handlers/unsafe-transaction-error assignors/assignor group/group-settings
-    fetching/stable-ends group/membership group/partition-sets group/reactions group/subscribed-topics`,
+    fetching/fetch-request fetching/fetch-session fetching/fetched-batch fetching/fetcher fetching/joined-batch fetching/options fetching/read-position fetching/reader
+    delivery/received-batch delivery/received-record delivery/record-delivery assignors/assignor group/group-settings
+    fetching/stable-ends group/membership group/partition-sets group/reactions group/subscribed-topics
+    handlers/batch-copies handlers/batch-task handlers/calling-handler handlers/handled-records handlers/handler-call
+    handlers/lead-limit handlers/run-options handlers/task handlers/task-processor`,
   'client/producer': `options partitioner pending-batch producer-core producer-events producer-record read-process-write
     send-buffer sender`,
   'client/public': `client producing-client startup-check admin/admin admin/admin-arguments admin/cluster-state
@@ -37,7 +39,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     internal-topics/internal-topics`,
   'client/share': `acknowledgements broker-support limits record-lock share-consumer share-fetcher share-record start-at-earliest`,
   'client/telemetry': `consumer-tracing metrics-pusher open-telemetry standard-metrics traced-producer`,
-  'client/typed': `consumer handler-runner producer run/run-options`,
+  'client/typed': `consumer handler-runner producer`,
   'server/backup': `automatic create job leader-log loss-names manifest open-backup-store point-in-time prune
     restore-partition save-settings series store verify parts/share-progress restore/announce restore/backup-source
     restore/choose-source restore/other-backups restore/restore restore/saved-batches restore/scope restore/settings

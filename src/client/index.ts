@@ -132,6 +132,12 @@ export type { ConsumerEvents } from './consumer/consumer-events.ts';
 export type { ConsumerOptions, OffsetReset, RebalanceCallback } from './consumer/consumer-options.ts';
 export type { ReceivedBatch } from './consumer/delivery/received-batch.ts';
 export type { ReceivedRecord } from './consumer/delivery/received-record.ts';
+export type {
+  ErrorHandlingOptions,
+  ErrorKind,
+  RunBatchesOptions,
+  RunOptions,
+} from './consumer/handlers/run-options.ts';
 export type { ProducerOptions } from './producer/options.ts';
 export type { Partitioner, PartitionerChoice } from './producer/partitioner.ts';
 export type { ProducerCloseOptions, ProducerMetrics } from './producer/producer-core.ts';
@@ -195,4 +201,3 @@ export type {
   SendSettings,
   Transaction,
 } from './typed/producer.ts';
-export type { ErrorHandlingOptions, ErrorKind, RunBatchesOptions, RunOptions } from './typed/run/run-options.ts';

@@ -32,14 +32,19 @@ import { ReceivedBatch } from '../consumer/delivery/received-batch.ts';
 import { type Deserializers, ReceivedRecord } from '../consumer/delivery/received-record.ts';
 import type { MakeRecord } from '../consumer/delivery/record-delivery.ts';
 import type { FetchedBatch } from '../consumer/fetching/fetched-batch.ts';
+import { HandlerCall } from '../consumer/handlers/handler-call.ts';
+import {
+  type RunBatchesOptions,
+  type RunOptions,
+  runBatchesOptions,
+  runOptions,
+} from '../consumer/handlers/run-options.ts';
 import { SchemaReads } from '../schemas/schema-reads.ts';
 import { ConsumerTracing } from '../telemetry/consumer-tracing.ts';
 import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { OpenTelemetry } from '../telemetry/open-telemetry.ts';
 import { consumerMetrics } from '../telemetry/standard-metrics.ts';
 import { type BatchHandler, type RecordHandler, runBatches, runRecords } from './handler-runner.ts';
-import { HandlerCall } from './run/handler-call.ts';
-import { type RunBatchesOptions, type RunOptions, runBatchesOptions, runOptions } from './run/run-options.ts';
 import { setTransactionalConsumer } from './transactional-consumers.ts';
 
 export interface ClientConsumerOptions<K, V> extends ConsumerOptions {

@@ -14,16 +14,16 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerCore } from '../consumer/consumer-core.ts';
 import type { ReceivedRecord } from '../consumer/delivery/received-record.ts';
 import type { HandedOver } from '../consumer/delivery/record-delivery.ts';
+import { BatchCopies } from '../consumer/handlers/batch-copies.ts';
+import { BatchTask } from '../consumer/handlers/batch-task.ts';
 import type { HandledRecord } from '../consumer/handlers/handled-records.ts';
+import { HandlerCall } from '../consumer/handlers/handler-call.ts';
+import { LeadLimit, type MeasuredKeyQueue } from '../consumer/handlers/lead-limit.ts';
+import type { ErrorHandlingOptions, RunBatchesOptions, RunOptions } from '../consumer/handlers/run-options.ts';
+import { RecordTask, type Task } from '../consumer/handlers/task.ts';
+import { TaskProcessor } from '../consumer/handlers/task-processor.ts';
 import { allowRecordsUpTo } from '../producer/options.ts';
 import { ProducerCore } from '../producer/producer-core.ts';
-import { BatchCopies } from './run/batch-copies.ts';
-import { BatchTask } from './run/batch-task.ts';
-import { HandlerCall } from './run/handler-call.ts';
-import { LeadLimit, type MeasuredKeyQueue } from './run/lead-limit.ts';
-import type { ErrorHandlingOptions, RunBatchesOptions, RunOptions } from './run/run-options.ts';
-import { RecordTask, type Task } from './run/task.ts';
-import { TaskProcessor } from './run/task-processor.ts';
 
 export type RecordHandler<K, V> = (record: ReceivedRecord<K, V>) => unknown;
 /** Receives one or more consecutive records of a partition. */

@@ -23,10 +23,10 @@ import { type Serializer, serialized, serializer } from '../base/serializers.ts'
 import { type Closable, HANDLER_TIMEOUT_MS, Shutdown } from '../base/shutdown.ts';
 import { knownOptions, rejectDryRun, rejectUnknownOptions } from '../base/unknown-options.ts';
 import { withJson } from '../base/with-json.ts';
-import { callingHandler } from '../cluster/calling-handler.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { CallingHandler } from '../cluster/transactional-consumer.ts';
 import type { ReceivedBatch } from '../consumer/delivery/received-batch.ts';
+import { callingHandler } from '../consumer/handlers/calling-handler.ts';
 import type { ProducerOptions } from '../producer/options.ts';
 import {
   AbortableSend,

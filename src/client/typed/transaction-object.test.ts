@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Transaction } from './producer.ts';
-import { SimulatedService } from './run/simulated-service.test-support.ts';
 import { TOPIC } from './simulated-consumers.test-support.ts';
+import { SimulatedService } from './simulated-service.test-support.ts';
 
 const record = { topic: 'invoices', value: 'stray' };
 const ENDED = { code: 'NO_TRANSACTION', message: /already ended/ };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster } from '../../../src/client/cluster/cluster.ts';
-import { warnOfDeadLetterSetup } from '../../../src/client/typed/run/dead-letter-check.ts';
+import { warnOfDeadLetterSetup } from '../../../src/client/consumer/handlers/dead-letter-check.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { Client } from '../../../src/index.ts';
 import { startCluster } from '../../../src/testing/index.ts';

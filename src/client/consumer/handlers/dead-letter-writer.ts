@@ -5,7 +5,7 @@ import { exactTimestampOf } from '../../../common/base/exact-values.ts';
 import { partitionName } from '../../../common/base/units.ts';
 import { describeError } from '../../base/describe-error.ts';
 import { asSluiceError, invalidOption } from '../../base/errors.ts';
-import type { ReceivedRecord } from '../../consumer/delivery/received-record.ts';
+import type { ReceivedRecord } from '../delivery/received-record.ts';
 
 /** The default of `socket.request.max.bytes`, so that only the topic limits the size. */
 const MAX_DEAD_LETTER_BYTES = 100 * 2 ** 20;

@@ -1,11 +1,11 @@
 import { assert } from '../../../common/base/assert.ts';
 import type { Offset } from '../../../common/base/units.ts';
-import { deserializersOf, type ReceivedRecord } from '../../consumer/delivery/received-record.ts';
-import type { HandedOver } from '../../consumer/delivery/record-delivery.ts';
-import type { FetchedBatch } from '../../consumer/fetching/fetched-batch.ts';
-import type { HandledRecord } from '../../consumer/handlers/handled-records.ts';
+import { deserializersOf, type ReceivedRecord } from '../delivery/received-record.ts';
+import type { HandedOver } from '../delivery/record-delivery.ts';
+import type { FetchedBatch } from '../fetching/fetched-batch.ts';
 import { type BatchCopies, readAgain } from './batch-copies.ts';
 import type { FailedCall } from './failure-policy.ts';
+import type { HandledRecord } from './handled-records.ts';
 
 /** The unit of work of a handler: a record or a batch. `handled.delivered` has the offsets of the current call. */
 export interface Task<Input> {

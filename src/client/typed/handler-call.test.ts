@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { AsyncResource } from 'node:async_hooks';
 import { describe, type TestContext, test } from 'node:test';
-import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { FOREVER, TOPIC } from '../simulated-consumers.test-support.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { FOREVER, TOPIC } from './simulated-consumers.test-support.ts';
 import { SimulatedService } from './simulated-service.test-support.ts';
 
 const DEAD_LETTERS = { deadLetterTopic: 'failed' };

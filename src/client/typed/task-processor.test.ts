@@ -1,10 +1,10 @@
 /** Error classification and batches, through the public consumer on simulated time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { consumerGroupHeartbeat } from '../../../common/protocol/apis/consumer-group-heartbeat.ts';
-import { FetchedBatch } from '../../consumer/fetching/fetched-batch.ts';
-import { SimulatedConsumers, TOPIC } from '../simulated-consumers.test-support.ts';
-import { DeadLetterWriter } from './dead-letter-writer.ts';
+import { consumerGroupHeartbeat } from '../../common/protocol/apis/consumer-group-heartbeat.ts';
+import { FetchedBatch } from '../consumer/fetching/fetched-batch.ts';
+import { DeadLetterWriter } from '../consumer/handlers/dead-letter-writer.ts';
+import { SimulatedConsumers, TOPIC } from './simulated-consumers.test-support.ts';
 
 const classifyError = ({ message }) => ({ down: 'transient', poison: 'permanent' })[message];
 const OPTIONS = { classifyError, deadLetterTopic: 'failed' };

@@ -3,7 +3,7 @@
 import { describeError } from '../../base/describe-error.ts';
 import { publishHandlerFailure } from '../../base/test-channels.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import type { HandledRecord } from '../../consumer/handlers/handled-records.ts';
+import type { HandledRecord } from './handled-records.ts';
 
 /** Warnings are rate-limited because every record may fail, for example while a database is down. */
 const MIN_WARNING_INTERVAL_MS = 10_000;

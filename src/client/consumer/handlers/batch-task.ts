@@ -1,12 +1,12 @@
 import type { Clock } from '../../../common/base/clock.ts';
 import type { Offset } from '../../../common/base/units.ts';
-import type { ConsumerCore } from '../../consumer/consumer-core.ts';
-import { type Deserializers, deserializersOf, type ReceivedRecord } from '../../consumer/delivery/received-record.ts';
-import type { HandedOver, RecordCollector } from '../../consumer/delivery/record-delivery.ts';
-import type { FetchedBatch } from '../../consumer/fetching/fetched-batch.ts';
-import type { HandledRecord } from '../../consumer/handlers/handled-records.ts';
+import type { ConsumerCore } from '../consumer-core.ts';
+import { type Deserializers, deserializersOf, type ReceivedRecord } from '../delivery/received-record.ts';
+import type { HandedOver, RecordCollector } from '../delivery/record-delivery.ts';
+import type { FetchedBatch } from '../fetching/fetched-batch.ts';
 import { type BatchCopies, readAgain } from './batch-copies.ts';
 import type { FailedCall } from './failure-policy.ts';
+import type { HandledRecord } from './handled-records.ts';
 import type { Task } from './task.ts';
 
 export interface BatchSettings<K, V> {

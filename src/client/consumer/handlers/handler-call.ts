@@ -1,24 +1,19 @@
 import type { SluiceError } from '../../../common/base/errors.ts';
-import { callingHandler, handlerContext } from '../../cluster/calling-handler.ts';
 import type {
   CallingHandler,
   Culprit,
   TransactionalConsumer,
   TransactionFailure,
 } from '../../cluster/transactional-consumer.ts';
-import type { HandledRecord } from '../../consumer/handlers/handled-records.ts';
-import {
-  type HandlerInput,
-  type InputOffsets,
-  outputDropped,
-  supersededCall,
-} from '../../consumer/handlers/handler-input.ts';
+import { callingHandler, handlerContext } from './calling-handler.ts';
+import type { HandledRecord } from './handled-records.ts';
+import { type HandlerInput, type InputOffsets, outputDropped, supersededCall } from './handler-input.ts';
 import {
   commitInTransaction,
   offsetsOutsideCall,
   secondTransaction,
   UnsafeTransactionError,
-} from '../../consumer/handlers/unsafe-transaction-error.ts';
+} from './unsafe-transaction-error.ts';
 
 /** What has become of a call's offsets. `none`: the handler has not called `commitOffsets`. */
 type OffsetsState = 'none' | 'pending' | 'committed' | 'aborted' | 'unknown';

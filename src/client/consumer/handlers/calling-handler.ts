@@ -1,7 +1,7 @@
 /** Tells a commit or a transaction which call of a `run` or `runBatches` handler it belongs to. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { SLUICE_VERSION } from '../../common/base/version.ts';
-import type { CallingHandler } from './transactional-consumer.ts';
+import { SLUICE_VERSION } from '../../../common/base/version.ts';
+import type { CallingHandler } from '../../cluster/transactional-consumer.ts';
 
 class HandlerContext {
   readonly #storage = new AsyncLocalStorage<CallingHandler>();

@@ -1,7 +1,7 @@
 /** The options of `consumer.run` and `consumer.runBatches`. */
 import { callback, either, must, oneOf, text, wholeNumber } from '../../base/arguments.ts';
 import { knownOptions } from '../../base/unknown-options.ts';
-import type { ReceivedRecord } from '../../consumer/delivery/received-record.ts';
+import type { ReceivedRecord } from '../delivery/received-record.ts';
 
 /** A `permanent` error would recur on every retry of the record. A `transient` one, such as an outage, ends without a change to it. */
 export type ErrorKind = 'permanent' | 'transient';

@@ -2,11 +2,9 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import { type Backoff, backoffMs } from '../../../common/base/scheduling/waiting.ts';
 import { shown } from '../../base/arguments.ts';
 import { describeError, errorChain } from '../../base/describe-error.ts';
-import { callingHandler, handlerContext } from '../../cluster/calling-handler.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import type { ConsumerCore } from '../../consumer/consumer-core.ts';
-import type { HandledRecord } from '../../consumer/handlers/handled-records.ts';
-import { UnsafeTransactionError } from '../../consumer/handlers/unsafe-transaction-error.ts';
+import type { ConsumerCore } from '../consumer-core.ts';
+import { callingHandler, handlerContext } from './calling-handler.ts';
 import { warnOfDeadLetterSetup } from './dead-letter-check.ts';
 import { type CreateProducer, DeadLetterWriter } from './dead-letter-writer.ts';
 import {
@@ -20,10 +18,12 @@ import {
   retriesAfterWait,
 } from './failure-policy.ts';
 import { FailureReporter } from './failure-reporter.ts';
+import type { HandledRecord } from './handled-records.ts';
 import { HandlerCall } from './handler-call.ts';
 import { RetryScheduler } from './retry-scheduler.ts';
 import type { ErrorHandlingOptions } from './run-options.ts';
 import type { Task } from './task.ts';
+import { UnsafeTransactionError } from './unsafe-transaction-error.ts';
 
 /** `givenUp`: the next loop or the next owner of the partition has to process the task. `paused`: it waits for `resume`. */
 type Outcome = 'finished' | 'givenUp' | 'paused';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TOPIC } from '../simulated-consumers.test-support.ts';
+import { TOPIC } from './simulated-consumers.test-support.ts';
 import { SimulatedService } from './simulated-service.test-support.ts';
 
 test('health(), the dead letter and the log name the cause of a long error, even with onError', async () => {

@@ -1,6 +1,6 @@
 import type { Offset } from '../../../common/base/units.ts';
-import { type Deserializers, ReceivedRecord } from '../../consumer/delivery/received-record.ts';
-import type { FetchedBatch } from '../../consumer/fetching/fetched-batch.ts';
+import { type Deserializers, ReceivedRecord } from '../delivery/received-record.ts';
+import type { FetchedBatch } from '../fetching/fetched-batch.ts';
 
 /**
  * A copy of each stored batch from before its first handler ran. A handler may overwrite its record's bytes, and refetching

@@ -1,16 +1,16 @@
 /** A service on simulated time, whose broker applies output and offsets when their transaction commits. */
-import { addOffsetsToTxn } from '../../../common/protocol/apis/add-offsets-to-txn.ts';
-import { addPartitionsToTxn } from '../../../common/protocol/apis/add-partitions-to-txn.ts';
-import { endTxn } from '../../../common/protocol/apis/end-txn.ts';
-import { initProducerId } from '../../../common/protocol/apis/init-producer-id.ts';
-import { produce } from '../../../common/protocol/apis/produce.ts';
-import { txnOffsetCommit } from '../../../common/protocol/apis/txn-offset-commit.ts';
-import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { readRecords } from '../../../common/records/reader.ts';
-import type { ClientLogger } from '../../base/client-log.ts';
-import { string } from '../../base/serializers.ts';
-import { Producer } from '../producer.ts';
-import { SimulatedConsumers } from '../simulated-consumers.test-support.ts';
+import { addOffsetsToTxn } from '../../common/protocol/apis/add-offsets-to-txn.ts';
+import { addPartitionsToTxn } from '../../common/protocol/apis/add-partitions-to-txn.ts';
+import { endTxn } from '../../common/protocol/apis/end-txn.ts';
+import { initProducerId } from '../../common/protocol/apis/init-producer-id.ts';
+import { produce } from '../../common/protocol/apis/produce.ts';
+import { txnOffsetCommit } from '../../common/protocol/apis/txn-offset-commit.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { readRecords } from '../../common/records/reader.ts';
+import type { ClientLogger } from '../base/client-log.ts';
+import { string } from '../base/serializers.ts';
+import { Producer } from './producer.ts';
+import { SimulatedConsumers } from './simulated-consumers.test-support.ts';
 
 export class SimulatedService extends SimulatedConsumers {
   /** The committed values of the topic `invoices`, which rejects the value `!`. */

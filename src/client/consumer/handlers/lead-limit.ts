@@ -4,7 +4,7 @@
  * any of its keys would take too long to catch up.
  */
 
-import type { HandledRecord, HandledRecords } from '../../consumer/handlers/handled-records.ts';
+import type { HandledRecord, HandledRecords } from './handled-records.ts';
 
 /** The maximum time that waiting records may add to a rebalance or `close`. */
 const MAX_CATCH_UP_MS = 3000;
