@@ -26,7 +26,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     delivery/received-batch delivery/received-record delivery/record-delivery assignors/assignor group/group-settings
     fetching/stable-ends group/membership group/partition-sets group/reactions group/subscribed-topics
     handlers/batch-copies handlers/batch-task handlers/calling-handler handlers/handled-records handlers/handler-call
-    handlers/lead-limit handlers/run-options handlers/task handlers/task-processor`,
+    handlers/dead-letter-writer handlers/lead-limit handlers/run-options handlers/task handlers/task-processor`,
   'client/producer': `options partitioner pending-batch producer-core producer-events producer-record read-process-write
     send-buffer sender`,
   'client/public': `client producing-client startup-check admin/admin admin/admin-arguments admin/cluster-state

@@ -38,7 +38,7 @@ export interface ConsumedOffsets {
  */
 export type Culprit = 'input' | 'timeout' | 'cluster' | 'producer';
 
-export interface TransactionFailure {
+export interface Failure {
   readonly error: unknown;
   readonly culprit: Culprit;
 }
@@ -51,7 +51,7 @@ export interface CallingHandler {
   /** What `commitOffsets(consumer)` adds to the transaction: this call's records, if they are from that consumer. */
   inputFrom(consumer: TransactionalConsumer): TransactionalConsumer;
   onTransactionStarted(): void;
-  onTransactionEnded(failure?: TransactionFailure): void;
+  onTransactionEnded(failure?: Failure): void;
   /** A transaction that belongs to no call has failed on the same producer. A timer may have emptied a buffer into it. */
   onStrayFailure(): void;
 }

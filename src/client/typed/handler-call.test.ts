@@ -388,7 +388,7 @@ for (const offsets of ['first', 'last']) {
     const handler = async (records) => {
       for (const record of records) await invoice(record);
     };
-    await assert.rejects(run(handler, STRICT), /offsets 0 to 2 of orders-0 used commitOffsets in a second transaction/);
+    await assert.rejects(run(handler, STRICT), /used commitOffsets in a second transaction/);
     assert.deepEqual(result(), ['a', '', 0]);
   });
 }

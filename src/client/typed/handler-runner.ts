@@ -16,6 +16,7 @@ import type { ReceivedRecord } from '../consumer/delivery/received-record.ts';
 import type { HandedOver } from '../consumer/delivery/record-delivery.ts';
 import { BatchCopies } from '../consumer/handlers/batch-copies.ts';
 import { BatchTask } from '../consumer/handlers/batch-task.ts';
+import type { CreateProducer } from '../consumer/handlers/dead-letter-writer.ts';
 import type { HandledRecord } from '../consumer/handlers/handled-records.ts';
 import { HandlerCall } from '../consumer/handlers/handler-call.ts';
 import { LeadLimit, type MeasuredKeyQueue } from '../consumer/handlers/lead-limit.ts';
@@ -101,21 +102,10 @@ class HandlerRunner<K, V, Input> {
     this.#concurrency = options.concurrency ?? 1;
     this.#isByKey = options.order === 'key';
     const isLoopEnding = (): boolean => this.#isLoopOver || this.#failure !== undefined;
-    this.#processor = new TaskProcessor(
-      {
-        ...parts,
-        isLoopEnding,
-        onTransientFailure: this.#startKeyQueuesSoon,
-        createProducer: (compression, maxBytes) =>
-          new ProducerCore(parts.cluster, {
-            ...allowRecordsUpTo(maxBytes),
-            bufferBytes: maxBytes,
-            compression,
-            lingerMs: 0,
-          }),
-      },
-      options,
-    );
+    const onTransientFailure = this.#startKeyQueuesSoon;
+    const createProducer: CreateProducer = (compression, bufferBytes) =>
+      new ProducerCore(parts.cluster, { ...allowRecordsUpTo(bufferBytes), bufferBytes, compression, lingerMs: 0 });
+    this.#processor = new TaskProcessor({ ...parts, isLoopEnding, onTransientFailure, createProducer }, options);
     if (this.#isByKey) this.#leadLimit = new LeadLimit(parts.consumer.handled);
   }
 

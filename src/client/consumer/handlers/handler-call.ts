@@ -1,19 +1,9 @@
 import type { SluiceError } from '../../../common/base/errors.ts';
-import type {
-  CallingHandler,
-  Culprit,
-  TransactionalConsumer,
-  TransactionFailure,
-} from '../../cluster/transactional-consumer.ts';
+import type { CallingHandler, Culprit, Failure, TransactionalConsumer } from '../../cluster/transactional-consumer.ts';
 import { callingHandler, handlerContext } from './calling-handler.ts';
 import type { HandledRecord } from './handled-records.ts';
 import { type HandlerInput, type InputOffsets, outputDropped, supersededCall } from './handler-input.ts';
-import {
-  commitInTransaction,
-  offsetsOutsideCall,
-  secondTransaction,
-  UnsafeTransactionError,
-} from './unsafe-transaction-error.ts';
+import { UnsafeTransactionError, type Violation } from './unsafe-transaction-error.ts';
 
 /** What has become of a call's offsets. `none`: the handler has not called `commitOffsets`. */
 type OffsetsState = 'none' | 'pending' | 'committed' | 'aborted' | 'unknown';
@@ -29,7 +19,7 @@ type Consumer = TransactionalConsumer & { readonly handlerInput: HandlerInput };
  * the records are redelivered, so an abort and a retry never both do.
  */
 export class HandlerCall implements CallingHandler, TransactionalConsumer {
-  readonly #record: HandledRecord;
+  readonly record: HandledRecord;
   readonly #consumer: Consumer;
   readonly #input: HandlerInput;
   readonly #outer: CallingHandler | undefined;
@@ -42,16 +32,16 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
   #openTransactions = 0;
   /** Rejects the functions of transactions that are still at work. */
   readonly #working = new Set<(error: unknown) => void>();
-  #lastFailure: TransactionFailure | undefined;
+  #lastFailure: Failure | undefined;
   #culprit: Culprit = 'input';
   /** Set once the offsets were rejected for covering dropped records: the culprit of this call's own failure, if it had one. */
   #droppedBy: Culprit | 'anotherCall' | undefined;
-  #violation: SluiceError | undefined;
+  #hasViolatedRule = false;
   #onOffsetsSettled: (() => void) | undefined;
 
   /** `outer` is set if the loop runs inside a handler of another consumer. */
   constructor(record: HandledRecord, consumer: Consumer, outer: CallingHandler | undefined) {
-    this.#record = record;
+    this.record = record;
     this.#consumer = consumer;
     this.#input = consumer.handlerInput;
     this.#outer = outer?.status === 'returned' ? undefined : outer;
@@ -63,10 +53,6 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
     for (let call = callingHandler(); call instanceof HandlerCall; call = call.#outer)
       if (call.#consumer === consumer) return call;
     return undefined;
-  }
-
-  get record(): HandledRecord {
-    return this.#record;
   }
 
   get status(): CallingHandler['status'] {
@@ -93,7 +79,7 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
   /** See `FailedCall.isRedelivered`. */
   get isRedelivered(): boolean {
     if (this.hasCaughtAbort || this.#offsets === 'unknown' || this.#droppedBy === 'anotherCall') return true;
-    return (this.#offsets === 'aborted' && this.#isDuplicate) || this.#input.isSuperseded(this.#record);
+    return (this.#offsets === 'aborted' && this.#isDuplicate) || this.#input.isSuperseded(this.record);
   }
 
   /** Rejects with the handler's error, or with that of its transaction if the handler has ignored it. */
@@ -107,13 +93,13 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
       this.#status = 'failed';
       await this.#endTransactions(error);
       if (this.#droppedBy === 'anotherCall') this.rewindIfAborted();
-      throw this.#violation ?? error;
+      throw error;
     } finally {
       context.release();
     }
     this.#status = 'returned';
     if (this.#offsets === 'pending')
-      await this.#endTransactions(this.#working.size > 0 ? this.#reject(offsetsOutsideCall()) : undefined);
+      await this.#endTransactions(this.#working.size > 0 ? this.#reject('outsideCall') : undefined);
     this.#onReturned();
   }
 
@@ -128,37 +114,35 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
 
   /** A handler that catches an abort relies on redelivery, as a loop does, unless it seeks to skip its records. */
   #onReturned(): void {
-    if (this.#violation !== undefined) throw this.#violation;
-    if (this.hasCommitted) return;
+    if (this.hasCommitted && !this.#hasViolatedRule) return;
     if (this.#input.violation !== undefined) throw this.#input.violation;
     if (this.#offsets === 'none') {
       // The earlier calls are redelivered, and this one with them. Only counting its failure lets that end.
-      if (this.hasFailedTransaction && !this.#record.isSought && this.#input.coversEarlierCalls(this.#record))
+      if (this.hasFailedTransaction && !this.record.isSought && this.#input.coversEarlierCalls(this.record))
         throw this.#lastFailure!.error;
-      this.#input.onFinishedWithoutCommit(this.#record);
+      this.#input.onFinishedWithoutCommit(this.record);
       return;
     }
-    const error = this.#lastFailure?.error ?? supersededCall(this.#record);
-    const isSkipped = this.#offsets === 'aborted' && this.#record.isSought && !UnsafeTransactionError.findIn(error);
+    const error = this.#lastFailure?.error ?? supersededCall(this.record);
+    const isSkipped = this.#offsets === 'aborted' && this.record.isSought && !UnsafeTransactionError.findIn(error);
     this.rewindIfAborted();
     if (!isSkipped) throw error;
   }
 
   /** Call if no retry follows. The aborted transaction may have held the output of earlier records too. */
   rewindIfAborted(): void {
-    if (this.#offsets !== 'aborted') return;
-    if (this.#droppedBy === 'anotherCall') this.#input.rewindDropped(this.#record);
-    else this.#input.rewind(this.#record);
+    if (this.#offsets === 'aborted')
+      this.#input.rewind(this.record, { keepsManualCommits: this.#droppedBy === 'anotherCall' });
   }
 
   /** Call before `consumer.commit`. */
   checkManualCommit(): void {
-    if (this.#openTransactions > 0) throw this.#reject(commitInTransaction(this.#record.name));
+    if (this.#openTransactions > 0) throw this.#reject('manualCommit');
   }
 
-  #reject(error: SluiceError): SluiceError {
-    this.#violation ??= error;
-    return this.#input.reject(error);
+  #reject(violation: Violation): SluiceError {
+    this.#hasViolatedRule = true;
+    return this.#input.reject(violation);
   }
 
   async supervise<T>(work: () => Promise<T> | T): Promise<T> {
@@ -168,15 +152,14 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
       this.#working.add(abandon);
       Promise.resolve(work()).then(resolve, reject);
     }).finally(() => this.#working.delete(abandon));
-    if (this.#violation !== undefined) throw this.#violation;
+    if (this.#input.violation !== undefined) throw this.#input.violation;
     // Another transaction may have failed since this one took the offsets.
     if (this.#offsets === 'pending') this.#checkEarlierCalls();
     return result;
   }
 
   #checkEarlierCalls(): void {
-    if (this.#input.violation !== undefined) throw this.#input.violation;
-    if (!this.#input.coversDropped(this.#record)) return;
+    if (!this.#input.coversDropped(this.record)) return;
     this.#droppedBy ??= this.#lastFailure?.culprit ?? 'anotherCall';
     throw outputDropped();
   }
@@ -193,26 +176,26 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
     this.#outer?.onTransactionStarted();
   }
 
-  onTransactionEnded(failure?: TransactionFailure): void {
+  onTransactionEnded(failure?: Failure): void {
     this.#openTransactions--;
     this.#outer?.onTransactionEnded(failure);
     if (failure === undefined) return;
     this.#lastFailure = failure;
     this.#culprit = failure.culprit;
-    this.#input.drop(this.#record, { includesRunning: this.#status !== 'running' });
+    this.#input.drop(this.record, { includesRunning: this.#status !== 'running' });
   }
 
   onStrayFailure(): void {
-    this.#input.drop(this.#record);
+    this.#input.drop(this.record);
   }
 
   consumedOffsets(producer?: object): InputOffsets {
-    if (this.#status === 'failed' || this.#offsets === 'unknown') throw supersededCall(this.#record);
+    if (this.#status === 'failed' || this.#offsets === 'unknown') throw supersededCall(this.record);
     if (this.hasCommitted || (this.#offsets === 'pending' && producer !== this.#producer))
-      throw this.#reject(secondTransaction(this.#record.name));
+      throw this.#reject('secondTransaction');
     try {
-      if (this.#isDuplicate) throw supersededCall(this.#record);
-      const consumed = this.#input.offsetsOf(this.#record);
+      if (this.#isDuplicate) throw supersededCall(this.record);
+      const consumed = this.#input.offsetsOf(this.record);
       this.#checkEarlierCalls();
       this.#producer = producer;
       this.#setOffsets('pending');
@@ -233,7 +216,7 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
   }
 
   onUnknownOutcome(consumed: InputOffsets): void {
-    this.#input.onUnknownOutcome(this.#record, consumed);
+    this.#input.onUnknownOutcome(this.record, consumed);
     this.#setOffsets('unknown');
   }
 

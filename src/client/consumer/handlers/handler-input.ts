@@ -11,7 +11,7 @@ import type { RecordDelivery } from '../delivery/record-delivery.ts';
 import type { ReadPosition } from '../fetching/read-position.ts';
 import type { HandledRecord } from './handled-records.ts';
 import { MAX_DEAD_LETTERS, MAX_DELIVERIES_WITH_DEAD_LETTERS, Redelivery } from './redelivery.ts';
-import { offsetsOutsideCall, UnsafeTransactionError } from './unsafe-transaction-error.ts';
+import { UnsafeTransactionError, type Violation, violationError } from './unsafe-transaction-error.ts';
 
 export interface HandlerInputParts {
   readonly assigned: AssignedPartitions;
@@ -76,7 +76,8 @@ export class HandlerInput {
   }
 
   /** Ends the loop, even if the application catches the returned error. */
-  reject(error: SluiceError): SluiceError {
+  reject(violation: Violation): SluiceError {
+    const error = violationError(violation);
     if (this.#loop === undefined) return error;
     for (const each of this.#parts.assigned.all) this.#dropped.set(each, each.progress.delivered);
     this.#loop.violation ??= error;
@@ -86,7 +87,7 @@ export class HandlerInput {
 
   /** Throws unless a transaction may commit all delivered records, as it does in a `for await` loop. */
   checkOffsetsOutsideCall(): void {
-    if (this.#loop !== undefined) throw this.reject(offsetsOutsideCall());
+    if (this.#loop !== undefined) throw this.reject('outsideCall');
     if (this.#usesTransactions && this.#rewindIfDropped()) throw outputDropped();
   }
 
@@ -147,61 +148,42 @@ export class HandlerInput {
     return { ...consumed, after, confirm };
   }
 
-  /** Delivers the dropped records again, and the given one with them. */
-  rewindDropped(record: HandledRecord): void {
-    this.#rewindUncommitted(this.#partitionsOf(record), record);
+  /** Delivers the handler's records again, from the end of its last transaction. */
+  rewind(record: HandledRecord, { keepsManualCommits = false } = {}): void {
+    for (const each of this.#partitionsOf(record)) {
+      const keptUpTo = each === record.window.assigned ? record.offset : Infinity;
+      this.#rewind(each, keepsManualCommits ? keptUpTo : -1);
+    }
   }
 
   #rewindIfDropped(): boolean {
     const { all } = this.#parts.assigned;
     const isDropped = all.some((each) => this.#isDropped(each));
-    if (isDropped) this.#rewindUncommitted(all);
+    if (isDropped) for (const each of all) this.#rewind(each, Infinity);
     return isDropped;
   }
 
-  /** Unlike an abort, this does not undo the commits that the application has made without a transaction. */
-  #rewindUncommitted(partitions: readonly AssignedPartition[], record?: HandledRecord): void {
-    for (const each of partitions) {
-      const { checkpoint, committed, processed } = each.progress;
-      const last = each === record?.window.assigned ? Math.min(processed, record.offset) : processed;
-      if (checkpoint < committed && committed <= last) each.progress.moveCheckpoint(committed);
-    }
-    this.#rewind(partitions);
+  /** Undoes a commit that the application has made without a transaction only if it is past `keptUpTo`. */
+  #rewind(assigned: AssignedPartition, keptUpTo: Offset): void {
+    const { checkpoint, committed, processed, position } = assigned.progress;
+    if (checkpoint < committed && committed <= Math.min(processed, keptUpTo))
+      assigned.progress.moveCheckpoint(committed);
+    this.#finished.delete(assigned);
+    this.#dropped.delete(assigned);
+    const redelivery = position && this.#redeliveries.get(position);
+    redelivery?.onRewind();
+    if (this.#owns(assigned)) this.#parts.seekToCheckpoint(assigned);
+    if (redelivery && assigned.position) this.#redeliveries.set(assigned.position, redelivery);
   }
 
-  /** Delivers the handler's records again, from the end of its last transaction. */
-  rewind(record: HandledRecord): void {
-    this.#rewind(this.#partitionsOf(record));
-  }
-
-  #rewind(partitions: readonly AssignedPartition[]): void {
-    for (const each of partitions) {
-      this.#finished.delete(each);
-      this.#dropped.delete(each);
-      const redelivery = each.position && this.#redeliveries.get(each.position);
-      redelivery?.onRewind();
-      if (this.#owns(each)) this.#parts.seekToCheckpoint(each);
-      if (redelivery && each.position) this.#redeliveries.set(each.position, redelivery);
-    }
-  }
-
-  redeliveryOf({ window }: HandledRecord): Redelivery | undefined {
-    return this.#redeliveries.get(window.position);
-  }
-
-  /** After a rewind, batches are split at these offsets again. */
-  keepBoundaries(record: HandledRecord, offsets: readonly Offset[]): void {
-    for (const offset of offsets) this.#ensureRedelivery(record).addBoundary(offset);
-  }
-
-  /** After a rewind, the record's retries still run out. */
-  keepFailures(record: HandledRecord): void {
-    this.#ensureRedelivery(record).keepFailures(record.offset, record.state.failures);
+  redeliveryOf({ window: { position } }: HandledRecord): Redelivery {
+    if (!this.#redeliveries.has(position)) this.#redeliveries.set(position, new Redelivery());
+    return this.#redeliveries.get(position)!;
   }
 
   /** Call after a record's dead letter. Throws if the handler makes no progress this way. */
   skipOnRedelivery(record: HandledRecord, cause: unknown): void {
-    const isWithinLimits = this.#ensureRedelivery(record).addDeadLetter(record.delivered);
+    const isWithinLimits = this.redeliveryOf(record).addDeadLetter(record.delivered);
     if (!isWithinLimits && this.coversEarlierCalls(record)) throw endlessDeadLetters(record, cause);
   }
 
@@ -237,12 +219,6 @@ export class HandlerInput {
     if (assigned.progress.committed !== next) await this.#parts.offsetManager.tryCommit([this.#offsetAfter(record)]);
   }
 
-  #ensureRedelivery(record: HandledRecord): Redelivery {
-    const redelivery = this.redeliveryOf(record) ?? new Redelivery();
-    this.#redeliveries.set(record.window.position, redelivery);
-    return redelivery;
-  }
-
   /** After a seek or a truncation, the partition's new position is committed instead. */
   #offsetAfter(record: HandledRecord): OffsetToCommit {
     const { assigned, next, leaderEpoch } = record.delivered;
@@ -261,9 +237,7 @@ export class HandlerInput {
       this.#finished.delete(assigned);
       this.#dropped.delete(assigned);
       progress.onCommitted(offset, { wasSought: progress.checkpoint !== checkpoint || progress.position !== position });
-      const redelivery = position && this.#redeliveries.get(position);
-      redelivery?.onTransactionCommitted(offset);
-      if (redelivery?.isEmpty) this.#redeliveries.delete(position!);
+      if (position !== undefined) this.#redeliveries.get(position)?.onTransactionCommitted(offset);
     };
   }
 
@@ -276,12 +250,12 @@ export class HandlerInput {
     return this.#parallelism === 'none' ? this.#parts.assigned.all : [window.assigned];
   }
 
-  #awaitsTransaction(assigned: AssignedPartition): boolean {
-    return isUncommitted(assigned, this.#finished.get(assigned));
+  #awaitsTransaction(assigned: AssignedPartition, next = this.#finished.get(assigned)): boolean {
+    return (next ?? -1) > Math.max(assigned.progress.checkpoint, assigned.progress.committed);
   }
 
   #isDropped(assigned: AssignedPartition): boolean {
-    return this.#awaitsTransaction(assigned) && isUncommitted(assigned, this.#dropped.get(assigned));
+    return this.#awaitsTransaction(assigned) && this.#awaitsTransaction(assigned, this.#dropped.get(assigned) ?? -1);
   }
 
   #owns(assigned: AssignedPartition): boolean {
@@ -302,10 +276,6 @@ export class HandlerInput {
       this.#finished.delete(assigned);
     }
   }
-}
-
-function isUncommitted({ progress }: AssignedPartition, next: Offset = -1): boolean {
-  return next > Math.max(progress.checkpoint, progress.committed);
 }
 
 /** Not retriable, because only a redelivery helps. */

@@ -22,19 +22,15 @@ export class Redelivery {
   #deliveriesWithDeadLetters = 0;
   #hasNewDeadLetter = false;
 
-  get isEmpty(): boolean {
-    return this.boundaries.size === 0 && this.#failures.size === 0;
-  }
-
   /** False once the partition has passed every failure. Restoring splits decodes a batch again, so later batches skip it. */
   hasBoundaryAfter(offset: Offset): boolean {
     return offset < this.#lastBoundary;
   }
 
-  addBoundary(offset: Offset): void {
+  addBoundaries(offsets: readonly Offset[]): void {
     if (this.boundaries.size >= MAX_BOUNDARIES) return;
-    this.boundaries.add(offset);
-    this.#lastBoundary = Math.max(this.#lastBoundary, offset);
+    for (const offset of offsets) this.boundaries.add(offset);
+    this.#lastBoundary = offsets.reduce((last, offset) => Math.max(last, offset), this.#lastBoundary);
   }
 
   /** Returns false once a limit is reached, beyond which redeliveries may never get past the dead letters. */

@@ -90,7 +90,7 @@ export class TaskProcessor<Input> {
       try {
         await (call === undefined ? handler(input) : call.run(handler, input));
       } catch (error) {
-        handled.state.onFailed(error, consumer.handlerInput.redeliveryOf(handled)?.takeFailures(handled.delivered));
+        handled.state.onFailed(error, redelivery?.takeFailures(handled.delivered));
         // `onError` is not told of an error that the handler has caught.
         if (!call?.hasCaughtAbort) void this.#reporter.onFailure(error, input, handled);
         const outcome = await this.#onFailure(task, error, call);
@@ -125,19 +125,26 @@ export class TaskProcessor<Input> {
     const { handlerInput } = this.#parts.consumer;
     if (this.#parts.consumer.handled.isAbandoned) return 'givenUp';
     const { kind, error } = this.#classify(thrown, call);
-    const action = decideAfterFailure({ kind, ...this.#describe(task, error, call) }, this.#policy);
+    const failed: FailedCall = {
+      kind,
+      input: task.inputKind,
+      usedRetries: handled.state.failures.counted,
+      isRedelivered: call?.isRedelivered ?? false,
+      committed: call?.hasCommitted ? (task.isBatch ? 'batch' : 'record') : undefined,
+      culprit: errorChain(error).some(isProducerMisuse) ? 'producer' : (call?.culprit ?? 'input'),
+    };
+    const action = decideAfterFailure(failed, this.#policy);
     if (action === 'wait' || action === 'giveUp') this.#onTransientFailure(handled);
     else handled.state.markCounted();
+    if (action === 'split') task.split();
     if (call !== undefined && !call.hasCommitted) {
       handlerInput.drop(handled);
-      if (action === 'retry' || action === 'wait' || action === 'giveUp') handlerInput.keepFailures(handled);
-      if (
-        call.hasFailedTransaction &&
-        handlerInput.coversEarlierCalls(handled) &&
-        action !== 'stop' &&
-        action !== 'giveUp'
-      )
-        return this.#redeliver(task, action, error);
+      const redelivery = handlerInput.redeliveryOf(handled);
+      redelivery.addBoundaries(task.boundaries());
+      if (action === 'retry' || action === 'wait' || action === 'giveUp')
+        redelivery.keepFailures(handled.offset, handled.state.failures);
+      const needsRedelivery = call.hasFailedTransaction && handlerInput.coversEarlierCalls(handled);
+      if (needsRedelivery && action !== 'stop' && action !== 'giveUp') return this.#redeliver(task, action, error);
     }
     switch (action) {
       case 'retry':
@@ -147,9 +154,6 @@ export class TaskProcessor<Input> {
         await this.#backOff(handled, 'transient');
         return 'givenUp';
       case 'split':
-        task.split();
-        // A call that has timed out can still cause a rewind, after which the whole batch would time out again.
-        if (this.#tracksCalls) handlerInput.keepBoundaries(handled, task.boundaries());
         return this.#beforeNextRange(task);
       case 'deadLetter':
         await (call?.hasCommitted ? this.#deadLetterCommitted(task, error) : this.#writeDeadLetter(task, error));
@@ -189,33 +193,14 @@ export class TaskProcessor<Input> {
 
   /** The handler may have emptied a buffer into the aborted transaction, and only a redelivery fills it again. */
   async #redeliver(task: Task<Input>, action: FailureAction, error: unknown): Promise<Outcome> {
-    const { handled } = task;
-    const { handlerInput } = this.#parts.consumer;
-    if (action === 'split') task.split();
-    handlerInput.keepBoundaries(handled, task.boundaries());
-    if (action === 'split') {
-      handlerInput.rewind(handled);
-    } else if (action === 'deadLetter') {
-      try {
-        await this.#writeDeadLetter(task, error);
-      } finally {
-        handlerInput.rewind(handled);
-      }
-    } else {
-      handlerInput.rewind(handled);
-      await this.#backOff(handled, action === 'retry' ? 'counted' : 'transient');
+    try {
+      if (action === 'deadLetter') await this.#writeDeadLetter(task, error);
+    } finally {
+      this.#parts.consumer.handlerInput.rewind(task.handled);
     }
+    if (action === 'retry' || action === 'wait')
+      await this.#backOff(task.handled, action === 'retry' ? 'counted' : 'transient');
     return 'givenUp';
-  }
-
-  #describe(task: Task<Input>, error: unknown, call: HandlerCall | undefined): Omit<FailedCall, 'kind'> {
-    return {
-      input: task.inputKind,
-      usedRetries: task.handled.state.failures.counted,
-      isRedelivered: call?.isRedelivered ?? false,
-      committed: call?.hasCommitted ? (task.isBatch ? 'batch' : 'record') : undefined,
-      culprit: errorChain(error).some(isProducerMisuse) ? 'producer' : (call?.culprit ?? 'input'),
-    };
   }
 
   /** A fatal error replaces the handler's. */

@@ -9,26 +9,17 @@ export class UnsafeTransactionError extends SluiceError {
   }
 }
 
-function unsupported(message: string): SluiceError {
+const VIOLATIONS = {
+  outsideCall:
+    "commitOffsets must be part of a running call of the handler, but its transaction has outlived that call or was started outside its handler's async context, for example by a timer or a task queue",
+  secondTransaction: 'the handler used commitOffsets in a second transaction, but the first commits the whole call',
+  manualCommit: 'the handler used consumer.commit() during its transaction, which an abort would not undo',
+};
+
+export type Violation = keyof typeof VIOLATIONS;
+
+export function violationError(violation: Violation): SluiceError {
   const remedy =
     'In each call of the handler, await one transaction that calls transaction.commitOffsets(consumer). To put many records into one transaction, use runBatches.';
-  return new UnsafeTransactionError('TRANSACTION_ABORTED', message, { remedy });
-}
-
-export function offsetsOutsideCall(): SluiceError {
-  return unsupported(
-    "commitOffsets must be part of a running call of the handler, but its transaction has outlived that call or was started outside its handler's async context, for example by a timer or a task queue",
-  );
-}
-
-export function secondTransaction(records: string): SluiceError {
-  return unsupported(
-    `the call for ${records} used commitOffsets in a second transaction, but the first one commits all its records`,
-  );
-}
-
-export function commitInTransaction(records: string): SluiceError {
-  return unsupported(
-    `the call for ${records} used consumer.commit() during its transaction, which an abort would not undo`,
-  );
+  return new UnsafeTransactionError('TRANSACTION_ABORTED', VIOLATIONS[violation], { remedy });
 }
