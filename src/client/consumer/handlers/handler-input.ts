@@ -133,7 +133,10 @@ export class HandlerInput {
     this.#commitsInTransactions = true;
     if (this.#parallelism === 'keys' || delivery.handled.hasOvertaken(record)) throw outOfOrder();
     if (record.isRewound) throw supersededCall(record);
-    if (this.isSuperseded(record) || this.#takeLostFinished()) throw offsetManager.partitionsLost();
+    // The output may include buffered records of a partition that another member has now, which is not this call's fault.
+    const hasLostFinished = this.#takeLostFinished();
+    if (hasLostFinished) this.rewind(record);
+    if (hasLostFinished || this.isSuperseded(record)) throw offsetManager.partitionsLost();
     const others = this.#parallelism === 'none' ? delivery.deliveredOffsets() : [];
     const consumed = offsetManager.forTransaction([
       this.#offsetAfter(record),
