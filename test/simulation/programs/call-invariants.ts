@@ -61,6 +61,7 @@ export function checkRejections(facts: Facts): void {
   for (const { member, call, error, atMs } of facts.entries('refused')) {
     const isClosing = facts.entries('closing').some((each) => each.member === member && each.atMs <= atMs);
     if (facts.isHarmed(member, atMs) || (isClosing && call !== 'close')) continue;
+    if (isRejection(facts.evidence.program, error)) continue;
     // As in KafkaJS, a consumer takes no calls between its crash and its restart.
     const hasCrashed = facts.entries('crashed').some((each) => each.member === member && each.atMs <= atMs);
     if (hasCrashed && error.includes('consumer#run must be called first')) continue;

@@ -4,6 +4,7 @@ import { type Attempt, type Facts, nameOf, violation } from './facts.ts';
 import {
   buffersRecords,
   commitsAhead,
+  commitsInTransaction,
   FOR_GOOD,
   hasBatches,
   hasResults,
@@ -92,7 +93,7 @@ function mayRepeat(facts: Facts, { id, member, partition, offset, startMs }: Att
   if (
     transaction?.style === 'transactionPerRecord' ||
     transaction?.style === 'losesContext' ||
-    transaction?.style === 'commitsInTransaction'
+    commitsInTransaction(facts.evidence.program)
   )
     return true;
   // After a failure, the next transaction aborts if it would commit filtered records.

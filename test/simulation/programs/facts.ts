@@ -98,11 +98,14 @@ export class Facts {
     return hasResults(this.evidence.program) && !this.#actions.some(movesOffsets);
   }
 
-  /** The last records of a buffer stay uncommitted, unless the program has been fixed. */
+  /** The last records of a buffer stay uncommitted, unless their member has been rejected or runs the fixed program. */
   #awaitsFlush({ partition, offset }: Place): boolean {
     const { program, commits } = this.evidence;
-    if (!buffersRecords(program) || this.entries('crashed').some(({ error }) => isRejection(program, error)))
-      return false;
+    if (!buffersRecords(program)) return false;
+    const rejections = this.entries('crashed').filter(({ error }) => isRejection(program, error));
+    const last = this.attempts.findLast((each) => each.partition === partition && each.offset === offset);
+    const joined = this.entries('joined').find(({ member }) => member === last?.member);
+    if (rejections.some(({ member, atMs }) => member === last?.member || atMs < (joined?.atMs ?? 0))) return false;
     return !commits.some((each) => each.partition === partition && each.offset > offset);
   }
 

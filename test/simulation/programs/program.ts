@@ -188,6 +188,12 @@ export function movesBack({ api, outage, retries }: Program): boolean {
   return api === 'runBatches' || outage !== undefined || retries === Infinity;
 }
 
+/** Whether a handler calls `consumer.commit()` while its transaction is open. */
+export function commitsInTransaction({ api, transaction, actions }: Program): boolean {
+  if (transaction === undefined || !isRun(api)) return false;
+  return transaction.style === 'commitsInTransaction' || Object.values(actions).some(({ kind }) => kind === 'commit');
+}
+
 /** Whether the handler keeps records for the transaction of a later call or a timer. */
 export function buffersRecords({ transaction }: Program): boolean {
   return (

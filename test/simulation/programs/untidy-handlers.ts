@@ -2,7 +2,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { MemberContext } from './handler.ts';
 import type { Delivery } from './history.ts';
-import { type HandlerStyle, isFilteredOut, type Program } from './program.ts';
+import { commitsInTransaction, type HandlerStyle, isFilteredOut, type Program } from './program.ts';
 
 const FLUSH_MS = 500;
 const BUSY_POLL_MS = 10;
@@ -31,8 +31,9 @@ const REJECTIONS: Partial<Record<HandlerStyle, RegExp>> = {
 };
 
 /** Whether the loop has ended because of the handler's style, so that only a fixed program can go on. */
-export function isRejection({ transaction }: Program, error: string): boolean {
-  return (transaction?.style && REJECTIONS[transaction.style]?.test(error)) ?? false;
+export function isRejection(program: Program, error: string): boolean {
+  const style = commitsInTransaction(program) ? 'commitsInTransaction' : program.transaction?.style;
+  return (style && REJECTIONS[style]?.test(error)) ?? false;
 }
 
 type Handler<R> = (records: readonly R[]) => Promise<void>;
