@@ -97,6 +97,10 @@ function encodePart(encoder: PartEncoder, part: Part, content: Uint8Array | stri
     return encoder.encodeText(text.replace(/^\ufeff/, ''));
   } catch (cause) {
     if (!(cause instanceof SluiceError)) throw cause;
+    if (text.includes('\0')) {
+      const remedy = 'For UTF-16 without a byte-order mark, add --encoding utf-16le or --encoding utf-16be.';
+      throw new SluiceError(cause.code, `the ${part} contains NUL bytes, so it is not JSON`, { cause, remedy });
+    }
     const asString = /^\s*[[{"]/.test(text) ? undefined : encodedAsString(encoder, text);
     if (asString !== undefined) return asString;
     const remedy = /[[{,]\s*$/.test(text) ? 'Write each record on one line, as jq -c does.' : cause.remedy;
