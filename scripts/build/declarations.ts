@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { parseSync } from 'rolldown/utils';
 import { parseSourceFile } from '../source-files.ts';
 import { dist, importPath, sourceOf, write, writeJson } from './files.ts';
-import { type Entries, FULL_ENTRIES, KAFKAJS_PACKAGE_TYPES } from './packages.ts';
+import { type Entries, FULL_ENTRIES } from './packages.ts';
 
 const EMITTED = join(dist, 'declarations');
 
@@ -28,7 +28,7 @@ export async function emitDeclarations(): Promise<void> {
       tsBuildInfoFile: null,
     },
     include: [],
-    files: [...Object.values(FULL_ENTRIES), KAFKAJS_PACKAGE_TYPES].map(sourceOf),
+    files: Object.values(FULL_ENTRIES).map(sourceOf),
   });
   const compiler = join(dirname(createRequire(import.meta.url).resolve('typescript/package.json')), 'bin', 'tsc');
   // The bundler runs at the same time, and each further thread would infer the same types again.

@@ -15,7 +15,6 @@ import { importPath, write, writeJson } from './files.ts';
 import {
   CLIENT_ENTRIES,
   KAFKAJS_BUNDLE,
-  KAFKAJS_PACKAGE_TYPES,
   NATIVE_PACKAGES,
   packageNames,
   standInVersion,
@@ -54,19 +53,9 @@ exports.default = new Proxy(exports, {
   getOwnPropertyDescriptor: (target, name) => (isVisible(name) ? Reflect.getOwnPropertyDescriptor(target, name) : undefined),
 });`;
 
-/** An ambient declaration takes precedence over the package's own, in every file of a program that references it. */
-const USE_EXACT_TYPES = `declare module 'kafkajs' {
-  export * from 'kafkajs/types/exact.js';
-  export { default } from 'kafkajs/types/exact.js';
-}
-`;
-
 /** Writes everything except the bundles. */
 export function completeKafkajsPackage(directory: string): void {
-  writeTypes(directory, { index: CLIENT_ENTRIES['kafkajs']!, 'types/exact': KAFKAJS_PACKAGE_TYPES });
-  // Only a directory with a manifest resolves without an extension in both module formats.
-  write(join(directory, 'exact-types', 'index.d.ts'), USE_EXACT_TYPES);
-  writeJson(join(directory, 'exact-types', 'package.json'), { types: './index.d.ts' });
+  writeTypes(directory, { index: CLIENT_ENTRIES['kafkajs']! });
   writeEntry(directory);
   writeInnerFiles(directory);
   writeNamedCopy(directory);

@@ -14,9 +14,6 @@ export const CLIENT_ENTRIES: Entries = {
   producer: 'client/producer-entry',
 };
 
-/** The opt-in declarations of the package that replaces kafkajs. */
-export const KAFKAJS_PACKAGE_TYPES = 'client/kafkajs/package/declarations';
-
 export const FULL_ENTRIES: Entries = {
   ...CLIENT_ENTRIES,
   index: 'index',
