@@ -254,12 +254,21 @@ export class PartitionRemoval {
   }
 
   async #takeSurvey(): Promise<Survey> {
-    const survey = await surveyPartition(this.#context, this.#partition, this.#catalog, this.#signal);
+    const survey = await surveyPartition(this.#context, this.#partition, this.#catalog, this.#signal, () =>
+      this.#confirmLeadership(),
+    );
     this.#survey = { ...survey, round: this.#round };
     this.#mayHaveEndNotes ||= survey.hasEndNotes;
     // A failed write may have landed after the deletion.
     if (survey.description !== undefined && this.#description === '') this.#description = undefined;
     return survey;
+  }
+
+  /** A leader that was replaced while it was isolated can have a stale catalog, which lacks the uploads of its successor. */
+  async #confirmLeadership(): Promise<void> {
+    if (await this.#context.controller.isLeader(this.#partition, this.#leaderEpoch)) return;
+    const name = partitionName(this.#partition.topic, this.#partition.partition);
+    throw new SluiceError('NOT_LEADER_OR_FOLLOWER', `the controller did not confirm that this broker leads ${name}`);
   }
 
   /**

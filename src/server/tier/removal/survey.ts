@@ -43,12 +43,13 @@ type Listed = RemoteSegmentName & ObjectInfo;
 export const MAX_UNKNOWN_OBJECTS = 10_000;
 const MAX_FOREIGN_CANDIDATES = 100;
 
-/** Notifies `context.kept` if it finds a segment from another cluster. */
+/** Notifies `context.kept` if it finds a segment from another cluster, unless `confirm` rejects. */
 export async function surveyPartition(
   { store, kept }: RemovalContext,
   partition: TopicIdPartition,
   catalog: PartitionCatalog,
   signal: AbortSignal,
+  confirm?: () => Promise<void>,
 ): Promise<Survey> {
   const suspects: Listed[] = [];
   const complete = new Set<Uuid>();
@@ -78,6 +79,7 @@ export async function surveyPartition(
     // Another broker may have deleted the segment since it was listed.
     const heads = [candidate.key, objectName(candidate, 'log')].map((key) => store.head(key, signal));
     if ((await Promise.all(heads)).includes(undefined)) continue;
+    await confirm?.();
     kept.noteForeign(candidate);
     break;
   }
