@@ -12,6 +12,7 @@ import type { TopicInfo } from '../cluster/metadata-cache.ts';
 import type { AcknowledgedBatch } from '../producer/pending-batch.ts';
 import { type DeliveryCallback, ProducerCore, type Receipt } from '../producer/producer-core.ts';
 import type { ProducerRecord as InnerRecord, RecordUnit } from '../producer/producer-record.ts';
+import { copyIfBytes } from '../producer/producer-record.ts';
 import { anObject, checkEventName, valid } from './kafkajs-arguments.ts';
 import type { Producer as KafkaJSProducerInterface, Transaction } from './kafkajs-client-types.ts';
 import {
@@ -147,7 +148,7 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
   }
 
   async #sendBatch(batch: ProducerBatch, transactional?: ProducerCore): Promise<RecordMetadata[]> {
-    const topicMessages = checkedTopicMessages(batch, Boolean(this.#config.idempotent) || transactional !== undefined);
+    let topicMessages = checkedTopicMessages(batch, Boolean(this.#config.idempotent) || transactional !== undefined);
     if (this.#disconnecting !== undefined) {
       throw new KafkaJSNonRetriableError(
         "The producer is disconnecting; therefore, it can't safely accept messages anymore",
@@ -160,8 +161,13 @@ export class KafkaJSProducer implements KafkaJSProducerInterface {
       // All calls in a transaction share one producer, so each call passes its own codec.
       const unit = { codec: transactional === undefined ? undefined : settings.compression || undefined };
       const topics = topicMessages.map(({ topic }) => topic);
-      const results = await this.#sequencer.run(this.#lazyCluster.current, topics, (metadata) =>
-        deliver(producer, topics, this.#partition(topicMessages, metadata, unit)),
+      const results = await this.#sequencer.run(
+        this.#lazyCluster.current,
+        topics,
+        (metadata) => deliver(producer, topics, this.#partition(topicMessages, metadata, unit)),
+        () => {
+          topicMessages = topicMessages.map(({ topic, messages }) => ({ topic, messages: messages.map(copyMessage) }));
+        },
       );
       return settings.acks === 0 ? [] : results;
     } catch (cause) {
@@ -346,6 +352,25 @@ function checkMessages(topic: string, messages: readonly Message[]): void {
       );
     }
   }
+}
+
+/** The application may reuse a message and its buffers as soon as `send` returns. The partitioner also gets its other properties. */
+function copyMessage(message: Message): Message {
+  const { key, value, headers, partition, timestamp } = message;
+  const copy = { ...message, value: copyIfBytes(value) };
+  // These may be getters of a class, which the spread leaves out.
+  if (key !== undefined) copy.key = copyIfBytes(key);
+  if (partition !== undefined) copy.partition = partition;
+  if (timestamp !== undefined) copy.timestamp = timestamp;
+  if (headers) {
+    copy.headers = Object.fromEntries(
+      Object.entries(headers).map(([name, each]) => [
+        name,
+        Array.isArray(each) ? each.map(copyIfBytes) : copyIfBytes(each),
+      ]),
+    );
+  }
+  return copy;
 }
 
 /** Throws if the message cannot be sent, so that the call fails before any of its messages is sent. */

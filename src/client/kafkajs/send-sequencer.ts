@@ -24,15 +24,20 @@ export class SendSequencer {
     this.#findTopic = findTopic;
   }
 
-  /** Calls `send` with the metadata of the topics: synchronously if it is cached and no earlier send waits. */
+  /**
+   * Calls `send` with the metadata of the topics: synchronously if it is cached and no earlier send waits. Otherwise it calls
+   * `onWait` before it returns.
+   */
   run<T>(
     cluster: Cluster,
     topics: readonly string[],
     send: (metadata: readonly TopicInfo[]) => Promise<T>,
+    onWait: () => void,
   ): Promise<T> {
     const cached = topics.map((topic) => cluster.knownTopic(topic));
     if (cached.every((each) => each !== undefined) && !topics.some((topic) => this.#lastSends.has(topic)))
       return send(cached);
+    onWait();
     const metadata = Promise.all(topics.map((topic, index) => cached[index] ?? this.#lookUp(topic)));
     const earlier = topics.map((topic) => this.#lastSends.get(topic));
     // The wrapper keeps the next send from waiting for this one's acknowledgement.

@@ -1,6 +1,7 @@
 /**
  * Sends records. `send` returns a promise for each record. `write` is cheaper and returns none: it returns false when the buffer
- * is full, `drained` waits for space, and `flush` waits for all records and reports failures.
+ * is full, `drained` waits for space, and `flush` waits for all records and reports failures. Both have copied the bytes
+ * of the record when they return.
  */
 
 import type { Int64 } from '../../common/base/bytes/int64.ts';
@@ -19,7 +20,14 @@ import { type ProducerOptions, type ResolvedProducerOptions, resolveProducerOpti
 import { PartitionQueue } from './partition-queue.ts';
 import { choosePartitioner, type Partitioner } from './partitioner.ts';
 import type { AcknowledgedBatch, BatchOutcome, PendingBatch } from './pending-batch.ts';
-import { checkRecordSize, type ProducerRecord, recordBytes, toBytes, toHeaders } from './producer-record.ts';
+import {
+  checkRecordSize,
+  copyRecord,
+  type ProducerRecord,
+  recordBytes,
+  toBytes,
+  toHeaders,
+} from './producer-record.ts';
 import { bufferFull, SendBuffer, type SpaceListener } from './send-buffer.ts';
 import { notAcknowledged, Sender } from './sender.ts';
 import type { SenderCounters } from './sender-counters.ts';
@@ -134,7 +142,9 @@ export class ProducerCore implements AsyncDisposable {
   readonly #transactions: Transactions | undefined;
   #acknowledgedRecords = 0;
   #failedRecords = 0;
-  #firstUnreportedFailure: SluiceError | undefined;
+  /** The first failure of a record without a callback since the last `flush`, and since the last `takeWriteFailure`. */
+  #failureForFlush: SluiceError | undefined;
+  #failureForWrite: SluiceError | undefined;
   /** Why the metadata of a topic is still missing. */
   #metadataFailure: SluiceError | undefined;
   /** Fires when `close` stops waiting, with the error of records that wait for metadata as its reason. */
@@ -182,9 +192,17 @@ export class ProducerCore implements AsyncDisposable {
     return this.#metadataFailure ?? this.#sender.currentFailure;
   }
 
-  /** The next `flush` rejects with this error, as it does for a record that was written without a callback. */
-  reportAtFlush(error: SluiceError): void {
-    this.#firstUnreportedFailure ??= error;
+  /** Keeps the error of a record that was written without a callback, for the next `flush` and `takeWriteFailure`. */
+  reportWriteFailure(error: SluiceError): void {
+    this.#failureForFlush ??= error;
+    this.#failureForWrite ??= error;
+  }
+
+  /** Returns such an error once. `flush` still rejects, because callers take its success to mean that all records are written. */
+  takeWriteFailure(): SluiceError | undefined {
+    const failure = this.#failureForWrite;
+    this.#failureForWrite = undefined;
+    return failure;
   }
 
   get bufferedBytes(): number {
@@ -236,11 +254,14 @@ export class ProducerCore implements AsyncDisposable {
   deliver(record: ProducerRecord, callback: DeliveryCallback, call?: AbortableSend): void {
     if (this.#isClosing) callback(clientClosed(), undefined);
     else if (this.#buffer.hasSpace) this.#writeOrFail(record, callback, call);
-    else
-      this.#waitForSpace((failure) => {
-        if (failure === undefined || call?.signal.aborted === true) this.#writeOrFail(record, callback, call);
-        else callback(failure, undefined);
-      });
+    else this.#deliverWhenSpace(copyRecord(record), callback, call);
+  }
+
+  #deliverWhenSpace(record: ProducerRecord, callback: DeliveryCallback, call: AbortableSend | undefined): void {
+    this.#waitForSpace((failure) => {
+      if (failure === undefined || call?.signal.aborted === true) this.#writeOrFail(record, callback, call);
+      else callback(failure, undefined);
+    });
   }
 
   #writeOrFail(record: ProducerRecord, callback: DeliveryCallback, call: AbortableSend | undefined): void {
@@ -270,7 +291,7 @@ export class ProducerCore implements AsyncDisposable {
     const state = this.#stateOf(record.topic);
     if (state.info === undefined) {
       state.unrouted.push({
-        record,
+        record: copyRecord(record),
         bytes,
         callback,
         call,
@@ -310,8 +331,9 @@ export class ProducerCore implements AsyncDisposable {
     } finally {
       this.#sender.flushing--;
     }
-    const failure = this.#firstUnreportedFailure;
-    this.#firstUnreportedFailure = undefined;
+    const failure = this.#failureForFlush;
+    this.#failureForFlush = undefined;
+    this.#failureForWrite = undefined;
     if (failure !== undefined) throw failure;
   }
 
@@ -526,7 +548,7 @@ export class ProducerCore implements AsyncDisposable {
   #failUnrouted({ callback }: UnroutedRecord, error: SluiceError): void {
     this.#failedRecords++;
     this.#transactions?.onFailure(error);
-    if (callback === undefined) this.#firstUnreportedFailure ??= error;
+    if (callback === undefined) this.reportWriteFailure(error);
     else callSafely(callback, error, undefined);
   }
 
@@ -536,7 +558,7 @@ export class ProducerCore implements AsyncDisposable {
     } else {
       this.#failedRecords += batch.count;
       this.#transactions?.onFailure(outcome.error);
-      if (batch.unreported > 0) this.#firstUnreportedFailure ??= outcome.error;
+      if (batch.unreported > 0) this.reportWriteFailure(outcome.error);
     }
     this.#buffer.release(batch.reservedBytes);
   }

@@ -70,6 +70,23 @@ export function checkRecordSize(bytes: number, maxRequestBytes: number): void {
   throw new SluiceError('RECORD_TOO_LARGE', message, { remedy: 'Send smaller records, or raise maxRequestBytes.' });
 }
 
+/** A copy for a record that has to wait, because the caller may reuse its buffers. Invalid parts are left to `recordBytes`. */
+export function copyRecord(record: ProducerRecord): ProducerRecord {
+  return {
+    topic: record.topic,
+    partition: record.partition,
+    key: copyIfBytes(record.key),
+    value: copyIfBytes(record.value),
+    headers: record.headers?.map((header) => ({ key: header?.key, value: copyIfBytes(header?.value) })),
+    timestamp: record.timestamp,
+    unit: record.unit,
+  };
+}
+
+export function copyIfBytes<T>(content: T): T | Buffer {
+  return typeof content === 'object' && isBytes(content) ? Buffer.from(content) : content;
+}
+
 export function toNewRecord({ key, value, headers = [] }: ProducerRecord, timestamp: Timestamp): NewRecord {
   return { key: toBytes(key), value: toBytes(value), headers: toHeaders(headers), timestamp };
 }

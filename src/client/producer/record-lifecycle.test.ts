@@ -233,8 +233,8 @@ test('flush rejects once, with the first failure that no callback has received',
   sim.producer.write(RECORD);
   sim.producer.write(RECORD);
   assert.deepEqual([await flush(), await flush()], ['INVALID_TIMESTAMP', 'resolved']);
-  sim.producer.reportAtFlush(new SluiceError('UNSENDABLE_RECORD', 'first'));
-  sim.producer.reportAtFlush(new SluiceError('UNEXPECTED', 'second'));
+  sim.producer.reportWriteFailure(new SluiceError('UNSENDABLE_RECORD', 'first'));
+  sim.producer.reportWriteFailure(new SluiceError('UNEXPECTED', 'second'));
   assert.equal(await flush(), 'UNSENDABLE_RECORD');
 });
 
@@ -251,7 +251,7 @@ test('a close that finishes in time leaves no timer, and a second close does not
   const sim = new SimulatedProducer();
   await sim.producer.close({ timeoutMs: 1000 });
   assert.equal(sim.clock.nextMs, undefined);
-  sim.producer.reportAtFlush(new SluiceError('UNEXPECTED', 'too late'));
+  sim.producer.reportWriteFailure(new SluiceError('UNEXPECTED', 'too late'));
   await sim.producer.close();
 });
 

@@ -91,7 +91,7 @@ export class SchemaSends {
       if (this.key?.lacks(topic, key)) loads.add(this.key.load(topic));
       if (this.value?.lacks(topic, value)) loads.add(this.value.load(topic));
     }
-    const copies = records.map((record) => this.#snapshot(record) as R);
+    const copies = records.map((record) => this.snapshot(record));
     this.#waitingRecords += copies.length;
     const turn = Promise.all([this.waiting, ...loads]).then((failures) => {
       this.#waitingRecords -= copies.length;
@@ -107,12 +107,13 @@ export class SchemaSends {
     this.waiting = turn;
   }
 
-  #snapshot({ topic, partition, key, value, headers, timestamp, exactTimestamp }: Contents): Contents {
+  /** A copy that later changes to the record do not affect. */
+  snapshot<R extends Contents>({ topic, partition, key, value, headers, timestamp, exactTimestamp }: R): R {
     return {
       ...copyValue({ topic, partition, headers, timestamp, exactTimestamp }),
       key: snapshotOf(this.#serializers.key, key, { topic, part: 'key' }),
       value: snapshotOf(this.#serializers.value, value, { topic, part: 'value' }),
-    };
+    } as R;
   }
 
   /** Rejects further records, and fails any that are still waiting after `leftMs`, the remainder of `timeoutMs`. */

@@ -7,7 +7,7 @@ import { settingsOf } from './serdes.ts';
 
 /** Only `snapshotSerializer` can serialize the result. */
 export function snapshotOf<T>(by: Serializer<NonNullable<T>>, content: T, place: ContentPlace): T {
-  if (content === undefined || content === null) return content;
+  if (content === undefined || content === null || content instanceof SerializedValue) return content;
   const settings = settingsOf(by);
   return settings === undefined ? (new SerializedValue(by, content, place) as T) : copyValue(content, settings);
 }

@@ -34,12 +34,12 @@ export function tracedProducer(producer: ProducerCore, clientId: string | undefi
       throw error;
     }
   };
-  const leaveToFlush: DeliveryCallback = (error) => {
-    if (error !== undefined) producer.reportAtFlush(error);
+  const reportFailure: DeliveryCallback = (error) => {
+    if (error !== undefined) producer.reportWriteFailure(error);
   };
   return {
     deliver: (record, callback, call) => inSpan(record, callback, (each, done) => producer.deliver(each, done, call)),
-    write: (record, callback) => inSpan(record, callback ?? leaveToFlush, (each, done) => producer.write(each, done)),
+    write: (record, callback) => inSpan(record, callback ?? reportFailure, (each, done) => producer.write(each, done)),
   };
 }
 

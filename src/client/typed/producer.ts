@@ -35,6 +35,7 @@ import {
   ProducerCore,
   type ProducerMetrics,
 } from '../producer/producer-core.ts';
+import { copyRecord } from '../producer/producer-record.ts';
 import { readProcessWrite } from '../producer/read-process-write.ts';
 import { SchemaSends } from '../schemas/schema-sends.ts';
 import { snapshotSerializer } from '../schemas/snapshots.ts';
@@ -198,8 +199,12 @@ export class Producer<K, V> implements AsyncDisposable {
     const given = checked('records', records, iterable, 'Use send for a single record.');
     const sent = new Promise<Receipt[]>((resolve, reject) => {
       const send = (list: Iterable<OutgoingRecord<K, V>>): void => resolve(this.#deliverAll(list, call));
-      if (this.#schemas === undefined) return send(given);
-      const list = [...given];
+      const schemas = this.#schemas;
+      if (schemas === undefined) return send(given);
+      // A generator may reuse its objects for the next record.
+      const list = Array.isArray(given)
+        ? given
+        : Array.from(given, (record) => schemas.snapshot(checkedRecord(record)));
       if (list.every((record) => this.#mayPass(record))) send(list);
       else this.#defer(list, send, reject);
     });
@@ -211,7 +216,12 @@ export class Producer<K, V> implements AsyncDisposable {
     const nowMs = this.#cluster.dependencies.clock.wallMs();
     // Serializes all records before it sends the first, so that it sends none if one cannot be serialized.
     const serializedRecords: InnerRecord[] = [];
-    for (const record of records) serializedRecords.push(this.#serialize(record, nowMs));
+    const isArray = Array.isArray(records);
+    for (const record of records) {
+      const inner = this.#serialize(record, nowMs);
+      // A generator or a custom serializer may reuse its buffer for the next record.
+      serializedRecords.push(isArray && !this.#hasBytesOfSerializer(inner, record) ? inner : copyRecord(inner));
+    }
     return new Promise<Receipt[]>((resolve, reject) => {
       const receipts: Receipt[] = new Array(serializedRecords.length);
       let left = serializedRecords.length;
@@ -229,14 +239,25 @@ export class Producer<K, V> implements AsyncDisposable {
     });
   }
 
+  /** Serializers with a schema return new bytes each time. */
+  #hasBytesOfSerializer({ key, value }: InnerRecord, given: OutgoingRecord<K, V>): boolean {
+    return (
+      (isOtherBytes(key, given.key) && this.#schemas?.key === undefined) ||
+      (isOtherBytes(value, given.value) && this.#schemas?.value === undefined)
+    );
+  }
+
   /**
    * Buffers a record without creating a promise. Returns false when the buffer is full (backpressure):
-   * `await drained()` before writing more. The result is passed to `callback`; without a callback, failures are
-   * reported by `flush`. Throws SERIALIZATION_FAILED, RECORD_TOO_LARGE, BUFFER_FULL, PARTITIONER_FAILED or, if the
+   * `await drained()` before writing more. The result is passed to `callback`; without a callback, `flush` reports a
+   * failure, and the next such `write` throws it once instead of buffering its record. Also throws
+   * SERIALIZATION_FAILED, RECORD_TOO_LARGE, BUFFER_FULL, PARTITIONER_FAILED or, if the
    * partition does not exist, UNKNOWN_TOPIC_OR_PARTITION.
    */
   write(record: OutgoingRecord<K, V>, callback?: DeliveryCallback): boolean {
     if (this.#isTransactional) throw outsideTransaction('write');
+    const failure = callback === undefined || callback === null ? this.#producer.takeWriteFailure() : undefined;
+    if (failure !== undefined) throw failure;
     return this.#writeOrDefer(record, callback);
   }
 
@@ -247,7 +268,7 @@ export class Producer<K, V> implements AsyncDisposable {
     const fail = (error: SluiceError): void => {
       // Unlike an error thrown by `write`, the application cannot catch this one.
       if (this.#isTransactional) this.#producer.transactions.onFailure(error);
-      if (callback === undefined || callback === null) this.#producer.reportAtFlush(error);
+      if (callback === undefined || callback === null) this.#producer.reportWriteFailure(error);
       else queueMicrotask(() => callback(error, undefined));
     };
     this.#defer([record], ([copy]) => void this.#write(copy!, callback), fail);
@@ -470,6 +491,10 @@ function abortable(settings: SendSettings | undefined): AbortableSend | undefine
   // Programs in plain JavaScript may pass null.
   const signal = checked('settings', settings, sendSettings)?.signal ?? undefined;
   return signal === undefined ? undefined : new AbortableSend(signal);
+}
+
+function isOtherBytes(serializedContent: InnerRecord['key'], given: unknown): boolean {
+  return typeof serializedContent === 'object' && serializedContent !== null && serializedContent !== given;
 }
 
 function checkedRecord<R extends OutgoingRecord<unknown, unknown>>(record: R): R {
