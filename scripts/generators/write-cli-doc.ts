@@ -186,7 +186,8 @@ SIGTERM, the command prints a warning and leaves its group without committing it
 
 \`consume --group\` delivers at least once: it never skips a record, and it warns if it gives up a partition without
 having committed what it printed. A write that has failed is repeated by the next run, without a warning. A blocked
-output is backpressure, so the command stays in its group however slow the reader is. A rebalance waits up to five minutes for
+output is backpressure, so the command stays in its group however slow the reader is. It warns when one write has
+been blocked for five minutes. A rebalance waits up to five minutes for
 the current write. After that, the coordinator removes the member, and its uncommitted records are printed again by the
 partition's next owner. A hung reader therefore keeps its partitions until the next rebalance. With \`--instance-id\` or
 \`--group-protocol consumer\`, it can keep them until you stop the command.
@@ -222,6 +223,16 @@ sluice consume orders --tail 10
 \`--tail 10\` takes the last 10 records of each partition, prints the newest 10 of them in timestamp order, and exits.
 Filters such as \`--grep\` apply to those 10 records. \`--tail\` sorts in memory, so it is limited to 100,000 records and
 128 MiB. It cannot be combined with \`--group\`, \`--offset\` or \`--from-beginning\`.
+
+Without \`--offset\`, \`consume\` prints only new records, but \`consume --group\` starts at the oldest record of each partition that has no
+committed offset.
+
+## Open transactions
+
+\`consume\` prints only committed records, so an open transaction hides all later records of its partition. \`--exit\` and offset
+ranges wait up to five seconds for the transactions that are open when the command starts. If one remains, the command prints
+the records before it, names it, and exits with 1. \`--tail\` and \`--idle\` print a warning instead. To include the records of open
+and aborted transactions, add \`--isolation read_uncommitted\`.
 `;
 
 const COMING_FROM = `## Equivalents of kcat, rpk and Kafka commands
