@@ -36,7 +36,8 @@ export class Reader implements Cursor {
   readonly end: number;
   /** Azure Event Hubs sends null for non-nullable bytes, for example when authentication fails. */
   readsNullBytesAsEmpty = false;
-  private elementsLeft: number;
+  /** How many more array elements the message may have. */
+  elementsLeft: number;
   private readonly isRequest: boolean;
   private longStrings: LongStrings | undefined;
 

@@ -66,6 +66,8 @@ export interface Connection {
   throttle(delayMs: number): void;
   /** Stops reading requests until `end` resolves. `end` must not reject. Absent on connections without a socket. */
   pauseUntil?(end: Promise<unknown>): void;
+  /** Like `pauseUntil`, but also holds back a request that has partly arrived, so that none can overtake the current one. */
+  holdUntil?(end: Promise<unknown>): void;
   /** Notifies a request that blocks later ones when one of them is waiting, until the returned function is called. */
   onBlocked?(listener: () => void): () => void;
   /** Stops reading requests, and closes the connection after the responses to those in flight. */
@@ -196,6 +198,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
   #throttle: { readonly timer: Timer; readonly untilMs: number } | undefined;
   /** Calls of `#pause` that have not ended. */
   #pauses = 0;
+  #isHeld = false;
   /** The client has closed its sending side. Requests that it sent before are still served. */
   #peerEnded = false;
   /** A handler returned `close`. Later responses are not sent. */
@@ -286,6 +289,14 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
 
   pauseUntil(end: Promise<unknown>): void {
     void end.then(this.#pause());
+  }
+
+  holdUntil(end: Promise<unknown>): void {
+    this.#isHeld = true;
+    void end.then(() => {
+      this.#isHeld = false;
+      if (this.#phase === 'serving') this.#pull();
+    });
   }
 
   /** Returns the function that ends the pause. */
@@ -539,6 +550,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
   #mayServe(): boolean {
     return (
       this.#phase === 'serving' &&
+      !this.#isHeld &&
       (this.#blockedRequest === undefined || this.#order.mayBegin(this.#apiKey)) &&
       // A throttled connection finishes a partly received request, which holds memory that all connections share.
       ((this.#throttle === undefined && this.#pauses === 0 && !this.#turn.isSpent) || this.#reader.reserved) &&

@@ -15,6 +15,7 @@ import { ControllerGateway } from '../broker/membership/controller-gateway.ts';
 import { allocateProducerIdsThrough, createTopicsThrough } from '../broker/membership/controller-requests.ts';
 import { ProducerIds } from '../broker/membership/producer-ids.ts';
 import { ClientQuotas } from '../broker/quotas/client-quotas.ts';
+import { DecodedRequests } from '../broker/requests/decoded-requests.ts';
 import { createDispatch, type RequestInterceptor } from '../broker/requests/dispatch.ts';
 import { maxRequestElements } from '../broker/requests/element-limit.ts';
 import { createFastPathDispatch } from '../broker/requests/fast-path.ts';
@@ -192,6 +193,7 @@ function createRequestHandlers(
     controllerProblem,
     interceptor,
     maxElements: maxRequestElements(heapBudgetBytes()),
+    decodedRequests: new DecodedRequests(heapBudgetBytes()),
   };
   const statistics = services.requestStatistics;
   const fastPath = createFastPathDispatch(handlers, { ...dependencies, statistics }, options);

@@ -12,10 +12,9 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import { FRAME_PREFIX_BYTES } from '../../../common/network/frame-reader.ts';
 import { apiVersions } from '../../../common/protocol/apis/api-versions.ts';
 import { produce } from '../../../common/protocol/apis/produce.ts';
-import { joinParts } from '../../../common/protocol/codec.ts';
+import { decoderFor, joinParts } from '../../../common/protocol/codec.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import {
-  decodeRequestBody,
   decodeRequestHeader,
   decodeResponseFrame,
   encodeRequestFrame,
@@ -23,7 +22,7 @@ import {
   type RequestHeader,
 } from '../../../common/protocol/frames.ts';
 import { TooManyElements } from '../../../common/protocol/message-errors.ts';
-import { MAX_REQUEST_ELEMENTS } from '../../../common/protocol/reader.ts';
+import { MAX_REQUEST_ELEMENTS, Reader } from '../../../common/protocol/reader.ts';
 import { includesVersion } from '../../../common/protocol/versions.ts';
 import { type Access, FULL_ACCESS } from '../../../common/security/access.ts';
 import type { Connection, RequestHandler } from '../../connections/connection.ts';
@@ -35,6 +34,7 @@ import type { ClientQuotas, RequestUsage } from '../quotas/client-quotas.ts';
 import { throttleOnArrival, throttleResponse, throttleWrite } from '../quotas/throttle-response.ts';
 import { cancellationOf } from './cancellation.ts';
 import { checkPermissions, merge } from './check-permissions.ts';
+import { type DecodedRequests, MAX_SMALL_ELEMENTS } from './decoded-requests.ts';
 import { tooManyElements } from './element-limit.ts';
 import { errorResponse } from './error-response.ts';
 import { type CheckedRequest, CLOSE, type Handler, NO_REPLY, type Outcome, type RequestContext } from './handler.ts';
@@ -96,6 +96,8 @@ export interface DispatchOptions {
   readonly quotas?: ClientQuotas;
   /** The array elements in a client's request. Default: MAX_REQUEST_ELEMENTS. */
   readonly maxElements?: number;
+  /** Default: decoded requests are not charged to a budget. */
+  readonly decodedRequests?: DecodedRequests;
   /** Only for tests of clients. */
   readonly interceptor?: RequestInterceptor;
   /** Default: this broker handles all requests. */
@@ -149,10 +151,11 @@ class Dispatch {
   }
 
   handleFrame(frame: Buffer, connection: Connection): Reply | Promise<Reply> {
-    const { authenticator, rolesOf } = this.#options;
+    const { authenticator, rolesOf, decodedRequests } = this.#options;
     const bareReply = connection.authenticated ? undefined : authenticator?.handleBareMessage(frame, connection);
     if (bareReply !== undefined) return bareReply;
     let request: DecodedRequest;
+    let chargedElements: number;
     try {
       const header = decodeRequestHeader(frame, this.#isFlexible);
       const handler = this.#handlersByKey.get(header.apiKey);
@@ -172,27 +175,46 @@ class Dispatch {
       if (handler.traits.beforeAuthentication !== true && authenticator?.hasExpired(connection) === true) {
         return this.#closeConnection(connection, 'the SASL session expired without re-authentication');
       }
-      const body = this.#decodeBody(handler, header, frame, connection);
-      if (body === undefined) return 'close';
+      const decoded = this.#decodeBody(handler, header, frame, connection);
+      if (decoded === 'close') return decoded;
+      if (decoded === 'later') return decodedRequests!.defer(connection, () => this.handleFrame(frame, connection));
+      const { body } = decoded;
+      chargedElements = decoded.chargedElements;
       request = { handler, header, body, frame, connection, usage: this.#usageOf(handler, header, connection) };
     } catch (error) {
       return this.#closeConnection(connection, `malformed request: ${messageOf(error)}`);
     }
-    return this.#admits(request) ? this.#begin(request) : 'close';
+    if (!this.#admits(request)) return 'close';
+    const reply = this.#begin(request);
+    decodedRequests?.charge(chargedElements, reply);
+    return reply;
   }
 
-  /** Reports a request with too many elements, and returns undefined for it. Throws MalformedMessage. */
-  #decodeBody({ api, traits }: Handler, header: RequestHeader, frame: Buffer, connection: Connection): unknown {
+  /** Returns `later` if the heap has no room for the request now, and `close` if it has too many elements. Throws MalformedMessage. */
+  #decodeBody(
+    handler: Handler,
+    header: RequestHeader,
+    frame: Buffer,
+    connection: Connection,
+  ): { readonly body: unknown; readonly chargedElements: number } | 'later' | 'close' {
+    const { api, traits } = handler;
+    const { decodedRequests } = this.#options;
     // Requests to and from controllers may describe the whole cluster. A follower's Fetch lists only hosted partitions.
     const maxElements = (traits.interBroker ? undefined : this.#options.maxElements) ?? MAX_REQUEST_ELEMENTS;
+    const isCharged = decodedRequests?.covers(handler, connection) === true;
+    const mustBeSmall = isCharged && decodedRequests.isFull;
+    const limit = mustBeSmall ? MAX_SMALL_ELEMENTS : maxElements;
+    const reader = new Reader(frame, header.bodyAt, frame.length, limit);
     try {
-      return decodeRequestBody(api, header.apiVersion, frame, header.bodyAt, maxElements);
+      const body = decoderFor(api.request, header.apiVersion)(reader);
+      return { body, chargedElements: isCharged ? limit - reader.elementsLeft : 0 };
     } catch (error) {
       if (!(error instanceof TooManyElements)) throw error;
+      if (mustBeSmall) return 'later';
       const rejection = tooManyElements(api.name, connection.remoteAddress, maxElements);
       this.#dependencies.rejections?.record(rejection);
       this.#closeConnection(connection, rejection.reason);
-      return undefined;
+      return 'close';
     }
   }
 
