@@ -5,6 +5,7 @@ import { sluiceDefineQueue } from '../../common/protocol/apis/sluice-define-queu
 import { sluiceMove } from '../../common/protocol/apis/sluice-move.ts';
 import { Balancer } from '../balancer/balancer.ts';
 import { localLoad } from '../balancer/local-load.ts';
+import { OffsetEviction } from '../broker/admission/offset-eviction.ts';
 import type { RunningCoordinator } from '../broker/coordinators.ts';
 import type { Feature } from '../broker/features/feature.ts';
 import { ProblemMonitor } from '../broker/features/problem-monitor.ts';
@@ -74,6 +75,7 @@ export function createFeatures(node: NodeContext, core: Core): FeatureServices {
     ...tier.features,
     ...queues.features,
     ...core.coordinators.map(({ coordinator }) => featureOf(coordinator)),
+    new OffsetEviction(core),
     ...registry.features,
     balancer,
     mirrors,

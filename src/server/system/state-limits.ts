@@ -114,6 +114,7 @@ export class StateLimit {
   #count: (() => number) | undefined;
   #parts: (() => Iterator<number>) | undefined;
   #nextRecountMs = Number.NEGATIVE_INFINITY;
+  #onGrowth: (() => void) | undefined;
 
   constructor(limitBytes: number, { clock, logger }: Dependencies, total?: Total) {
     this.limitBytes = limitBytes;
@@ -164,7 +165,13 @@ export class StateLimit {
     const hasCapacity = this.hasCapacity(bytes, priority);
     if (hasCapacity) this.take(bytes);
     else this.reportShortage();
+    this.#onGrowth?.();
     return hasCapacity;
+  }
+
+  /** Sets the one listener that is called after each `tryTake`, so that the owner can free state before the limit is reached. */
+  onGrowth(listener: () => void): void {
+    this.#onGrowth = listener;
   }
 
   take(bytes: number): void {

@@ -30,3 +30,20 @@ it('many empty groups behind the start of the log are one finding, whose resets 
   for (const command of commands!.slice(3)) await sluice.output(command.split(' ').slice(1));
   assert.deepEqual((await inDoctor()).flatMap((each) => each.commands).sort(), commands!.slice(0, 3).sort());
 });
+
+it('a group that has been unused for seven days keeps its offset, but causes no finding', async () => {
+  await using cluster = await startCluster({
+    topics: { events: { partitions: 1, configs: { 'retention.ms': '-1' } } },
+  });
+  const sluice = new SluiceCommand({ brokers: cluster.bootstrapServers });
+  await sluice.output(['produce', 'events'], { input: 'x\n'.repeat(10) });
+  const admin = cluster.client().admin();
+  await admin.commitGroupOffsets('dashboard', [{ topic: 'events', partition: 0, offset: 1n }]);
+  await admin.deleteRecords([{ topic: 'events', partition: 0, before: 5n }]);
+  const isReported = async () => (await sluice.output(['doctor'])).includes('dashboard');
+  await cluster.advanceTime(6 * 86_400_000);
+  assert.equal(await isReported(), true);
+  await cluster.advanceTime(2 * 86_400_000);
+  assert.equal(await isReported(), false);
+  assert.equal((await admin.groupOffsets('dashboard'))[0]!.offset, 1n);
+});

@@ -23,6 +23,7 @@ async function startStandby(context: TestContext) {
     'sluice.backup.interval.ms': '0',
     'remote.log.manager.task.interval.ms': '100',
     'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
+    'offsets.retention.minutes': '10080',
     'offsets.retention.check.interval.ms': '50',
   };
   const target = await site.start('target', { clock, config });

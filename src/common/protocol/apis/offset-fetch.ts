@@ -73,6 +73,8 @@ const response = message('OffsetFetchResponse', '1-10', '6+', {
         restartedAt: array('8+', int64('8+'), { tag: SLUICE_TAG + 1, ignorable: true }),
         /** Set if the last member committed nothing from this time until it left at its poll timeout or later. */
         stalledSince: int64('8+', { tag: SLUICE_TAG + 2, default: -1, ignorable: true }),
+        /** The offset has been unused for so long that Kafka would have expired it. Monitoring ignores it. */
+        isStale: bool('8+', { tag: SLUICE_TAG + 4, default: false, ignorable: true }),
         /** The first and the latest times at which a member stopped at this offset although there was lag. */
         stops: array(
           '8+',

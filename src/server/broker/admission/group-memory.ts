@@ -4,6 +4,7 @@ import type { ProducerId } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { ClassicGroup } from '../../coordinator/group/classic/classic-group.ts';
 import type { Group } from '../../coordinator/group/group.ts';
+import type { GroupContext } from '../../coordinator/group/group-type.ts';
 import { ModernGroup } from '../../coordinator/group/modern/modern-group.ts';
 import { StreamsGroup } from '../../coordinator/group/modern/streams/streams-group.ts';
 import { bytesWhilePending } from '../../coordinator/group/offsets/committed-offsets.ts';
@@ -100,21 +101,20 @@ export function admitsToGroup({ groups, stateLimits }: BrokerServices, groupId: 
 
 export function* groupSizes({ groups, coordinators }: BrokerServices): Generator<number> {
   for (const { context } of groups.states()) {
-    for (const group of context.groups.values()) {
-      yield* sizesOf(group);
-      for (const partitions of context.offsets.topics(group.groupId)?.values() ?? []) {
-        let bytes = TOPIC_BYTES;
-        for (const { metadata } of partitions.values()) bytes += OFFSET_BYTES + 2 * metadata.length;
-        yield bytes;
-      }
-    }
+    for (const group of context.groups.values()) yield* sizesOf(context, group);
   }
   for (const { states } of coordinatorOf(coordinators, ShareCoordinator).states()) {
     for (const entry of states) yield heapBytesOf(entry);
   }
 }
 
-function* sizesOf(group: Group): Generator<number> {
+/** The size of one group with its offsets, or 0 if it does not exist. */
+export function groupBytes(context: GroupContext | undefined, groupId: string): number {
+  const group = context?.groups.get(groupId);
+  return group === undefined ? 0 : [...sizesOf(context!, group)].reduce((sum, bytes) => sum + bytes, 0);
+}
+
+function* sizesOf({ offsets }: GroupContext, group: Group): Generator<number> {
   const idBytes = heapBytesOf(group.groupId);
   yield GROUP_BYTES + idBytes;
   // The keys of a member's timers contain the ids of group and member.
@@ -124,4 +124,9 @@ function* sizesOf(group: Group): Generator<number> {
   }
   if (group instanceof ModernGroup) for (const target of group.targets.values()) yield heapBytesOf(target);
   if (group instanceof StreamsGroup) yield heapBytesOf(group.topology);
+  for (const partitions of offsets.topics(group.groupId)?.values() ?? []) {
+    let bytes = TOPIC_BYTES;
+    for (const { metadata } of partitions.values()) bytes += OFFSET_BYTES + 2 * metadata.length;
+    yield bytes;
+  }
 }

@@ -21,7 +21,7 @@ export const coordinationOptions = {
   ),
   'offsets.retention.minutes': int(
     { default: 10080, min: 1 },
-    'How long committed offsets are retained for an empty group.',
+    'How long committed offsets are retained for an empty group. Unless you set it explicitly, offsets last as long as their topic, and the default decides only which ones the broker may delete when groups use half of their memory limit.',
   ),
   'offsets.retention.check.interval.ms': long(
     { default: 600000, min: 1 },

@@ -8,10 +8,10 @@ import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { ClassicGroup } from './classic/classic-group.ts';
 import { metadataOf } from './classic/member.ts';
 import { CLASSIC_STATE_NAMES } from './classic/states.ts';
-import type { Group } from './group.ts';
+import { canBeReplaced, type Group } from './group.ts';
 import type { GroupContext, GroupResult } from './group-type.ts';
 import { isDeletedTopic } from './offsets/deleted-topics.ts';
-import { deleteGroupOffsets, isRedriveProgress } from './offsets/expiry.ts';
+import { deleteGroupOffsets, isRedriveProgress, isStale } from './offsets/expiry.ts';
 
 export type ListedGroup = ListGroupsResponse['groups'][number];
 export type DescribedGroup = DescribeGroupsResponse['groups'][number];
@@ -101,14 +101,17 @@ export interface GroupProgress {
   readonly partitions: readonly { readonly topic: string; readonly partition: number; readonly offset: Offset }[];
 }
 
-export function groupProgress(context: GroupContext, { groupId, members }: Group): GroupProgress {
-  return {
-    groupId,
-    members: members.size,
-    partitions: [...(context.offsets.topics(groupId) ?? [])].flatMap(([topic, partitions]) =>
-      [...partitions]
-        .filter(([, { topicId }]) => !isDeletedTopic(context, topic, topicId))
-        .map(([partition, { offset }]) => ({ topic, partition, offset: Number(offset) })),
-    ),
-  };
+/** Omits stale offsets. Undefined for an empty group that has no others. */
+export function groupProgress(context: GroupContext, group: Group): GroupProgress | undefined {
+  const { groupId, members } = group;
+  const all = [...(context.offsets.topics(groupId) ?? [])].flatMap(([topic, partitions]) =>
+    [...partitions]
+      .filter(([, { topicId }]) => !isDeletedTopic(context, topic, topicId))
+      .map(([partition, committed]) => ({ topic, partition, committed })),
+  );
+  const partitions = all
+    .filter((each) => !isStale(context, group, each))
+    .map(({ topic, partition, committed }) => ({ topic, partition, offset: Number(committed.offset) }));
+  if (all.length > 0 && partitions.length === 0 && canBeReplaced(group)) return undefined;
+  return { groupId, members: members.size, partitions };
 }

@@ -304,7 +304,10 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
   *progress(): Generator<GroupProgress> {
     for (const { phase, state } of this.shards()) {
       if (phase !== 'active') continue;
-      for (const group of [...state.context.groups.values()]) yield groupProgress(state.context, group);
+      for (const group of [...state.context.groups.values()]) {
+        const progress = groupProgress(state.context, group);
+        if (progress !== undefined) yield progress;
+      }
     }
   }
 

@@ -5,7 +5,7 @@ import type { Admin } from '../../../client/public/admin/admin.ts';
 import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { TurnBudget } from '../../../server/system/scheduling/turn-budget.ts';
-import { surveyGroups } from '../../inspect/cluster/all-groups.ts';
+import { surveyGroups, withoutStaleOffsets } from '../../inspect/cluster/all-groups.ts';
 import { allOffsets } from '../../inspect/cluster/all-offsets.ts';
 import { LagTimes } from '../../inspect/lag/lag-times.ts';
 import { type GroupState, groupStates, isUnwritten, LagSum, mayLackGroups } from '../api/snapshot/cluster-snapshot.ts';
@@ -96,7 +96,7 @@ export class ClusterSampler {
     this.#before = counts;
     this.#readBefore = read;
     this.#known = { atMs: nowMs, ids: new Set(topics.map(({ id }) => id)) };
-    const groups = survey?.groups ?? [];
+    const groups = withoutStaleOffsets(survey?.groups ?? []);
     // Computing time lags requires leader metadata, which `listTopics` only fetched if there is no local broker.
     const consumed = new Set<string>();
     await budget.map(SAMPLING, groups, ({ offsets }) => {

@@ -7,7 +7,7 @@ import { recoverWith } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../common/base/text/visible-text.ts';
 import { type BrokerId, type Offset, partitionName } from '../../../common/base/units.ts';
-import { allGroups } from '../cluster/all-groups.ts';
+import { allGroups, withoutStaleOffsets } from '../cluster/all-groups.ts';
 import { allOffsets } from '../cluster/all-offsets.ts';
 import { MAX_PREVIEW_BYTES, type RecordPreview } from '../cluster/next-record.ts';
 import { compareWithEarlierChecks, type GroupProgress, sampleLag } from '../lag/falling-behind.ts';
@@ -33,7 +33,7 @@ export async function checkGroups(
   { brokers, stuckAfterMs }: { readonly brokers: readonly BrokerId[]; readonly stuckAfterMs: number | undefined },
   findings: Findings,
 ): Promise<GroupProgress> {
-  const groups = await allGroups(cluster, brokers);
+  const groups = withoutStaleOffsets(await allGroups(cluster, brokers));
   const names = new Set(groups.flatMap(({ offsets }) => offsets.map(({ topic }) => topic)));
   const topics = [...names].flatMap((name) => cluster.lastKnownTopic(name) ?? []);
   const [starts, ends] = await Promise.all([

@@ -98,7 +98,7 @@ function reportEmptyGroups(groups: readonly DeletedOffsets[], findings: Findings
       remedy:
         'With auto.offset.reset=latest, the default, the next consumer of such a group starts at the end and skips the remaining records. ' +
         'If a group is still needed, first reset it to the oldest record: sluice groups describe shows the command for one group, and sluice doctor --json for all of them. ' +
-        'Groups that nobody needs, such as those of a program that invents a group name at each start, can be left to expire or removed with sluice groups delete.',
+        'Groups that nobody needs, such as those of a program that invents a group name at each start, can be removed with sluice groups delete. Otherwise they are reported until they have been unused for the offset retention time.',
       commands: [],
       details: { jsonCommands: sorted.map(({ group, passed }) => findings.formatCommand(resetCommand(group, passed))) },
     },

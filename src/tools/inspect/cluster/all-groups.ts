@@ -41,6 +41,8 @@ export interface TimedOffset extends TopicPartition {
   readonly restartedAt?: readonly Timestamp[];
   readonly stalledSince?: Timestamp;
   readonly stops?: readonly { readonly at: Timestamp; readonly endOffset: Offset; readonly isClean: boolean }[];
+  /** Set if the offset has been unused for seven days. It must cause no finding or alert. */
+  readonly isStale?: true;
   /** Set for share groups, which may already have processed records beyond `offset`. */
   readonly lag?: number | undefined;
 }
@@ -55,6 +57,15 @@ export async function allGroups(cluster: Cluster, brokers?: readonly BrokerId[])
 /** Like `allGroups`, but also reports whether the result is complete, for callers that aggregate over groups. */
 export function surveyGroups(cluster: Cluster): Promise<GroupSurvey> {
   return fromAllBrokers(cluster, groupsOf);
+}
+
+/** For findings and metrics: drops stale offsets, and the groups without members that have no others. */
+export function withoutStaleOffsets(groups: readonly GroupOverview[]): GroupOverview[] {
+  return groups.flatMap((group) => {
+    const offsets = group.offsets.filter(({ isStale }) => !isStale);
+    if (offsets.length === group.offsets.length) return [group];
+    return offsets.length === 0 && !group.members?.length ? [] : [{ ...group, offsets }];
+  });
 }
 
 /** Like `allGroups`, but skips members and offsets, which take much longer to fetch. */
@@ -182,6 +193,7 @@ async function readOffsets(connection: BrokerConnection, ids: readonly string[],
           unchangedSince: 'unchangedSince' in each && each.unchangedSince >= 0 ? each.unchangedSince : undefined,
           ...('restartedAt' in each && each.restartedAt.length > 0 && { restartedAt: each.restartedAt }),
           ...('stalledSince' in each && each.stalledSince >= 0 && { stalledSince: each.stalledSince }),
+          ...('isStale' in each && each.isStale && { isStale: true as const }),
           ...('stops' in each && each.stops.length > 0 && { stops: each.stops }),
         })),
       );

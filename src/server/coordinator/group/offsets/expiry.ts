@@ -1,13 +1,27 @@
-/** Expires old offsets and empty groups, and deletes the offsets of deleted groups. */
+/**
+ * Expires old offsets and empty groups, and deletes the offsets of deleted groups.
+ *
+ * An offset expires only if `offsets.retention.minutes` is set, or its commit had a retention time. Otherwise it becomes *stale*
+ * when Kafka would expire it: its group still resumes there, but monitoring ignores it, and it is deleted when memory runs short.
+ */
 
 import { pushAll } from '../../../../common/base/collections/push-all.ts';
-import type { Timestamp } from '../../../../common/base/units.ts';
+import type { Timestamp, TopicPartition } from '../../../../common/base/units.ts';
 import { REDRIVE_SUFFIX, takesDeadLetters } from '../../../../common/config-names/queues.ts';
 import { topicConfigsOf } from '../../../metadata/image.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
 import { canBeReplaced, type Group } from '../group.ts';
 import type { GroupContext } from '../group-type.ts';
 import { type CommittedOffset, OFFSET_COMMIT } from './committed-offsets.ts';
+
+interface GroupOffset extends TopicPartition {
+  readonly committed: CommittedOffset;
+}
+
+interface OldOffset extends GroupOffset {
+  /** When its retention time began. */
+  readonly sinceMs: Timestamp;
+}
 
 /** A slice ends with the group that reaches one of these limits. */
 const MAX_VISITS_PER_SLICE = 10_000;
@@ -44,31 +58,76 @@ export function expireSomeOffsets(
   return { records, next };
 }
 
+/** Creates tombstones for the group's stale offsets, and for the group if it is empty and has no others. */
+export function evictStaleOffsets(context: GroupContext, groupId: string): CoordinatorRecord[] {
+  const records: CoordinatorRecord[] = [];
+  const group = context.groups.get(groupId);
+  if (group !== undefined) deleteOffsets(context, group, staleOffsetsOf(context, group), records);
+  return records;
+}
+
+export function staleOffsetsOf(context: GroupContext, group: Group): OldOffset[] {
+  return oldOffsetsOf(context, group).filter(({ committed }) => !mayExpire(context, committed));
+}
+
+export function isStale(context: GroupContext, group: Group, offset: GroupOffset): boolean {
+  return !mayExpire(context, offset.committed) && unusedSince(context, group, offset) !== undefined;
+}
+
 function expireGroup(context: GroupContext, group: Group, records: CoordinatorRecord[]): void {
-  const isWithoutOffsets = expireGroupOffsets(context, group, records);
+  const expired = oldOffsetsOf(context, group).filter(({ committed }) => mayExpire(context, committed));
+  deleteOffsets(context, group, expired, records);
+}
+
+function mayExpire({ config }: GroupContext, { expireTimestamp }: CommittedOffset): boolean {
+  return expireTimestamp !== -1 || config().hasExplicitValue('offsets.retention.minutes');
+}
+
+/** Adds tombstones for these offsets, and for an empty group that has no others. */
+function deleteOffsets(
+  { offsets }: GroupContext,
+  group: Group,
+  deleted: readonly GroupOffset[],
+  records: CoordinatorRecord[],
+): void {
+  const { groupId } = group;
+  for (const { topic, partition } of deleted)
+    records.push(OFFSET_COMMIT.tombstone({ group: groupId, topic, partition }));
+  let count = 0;
+  for (const { size } of offsets.topics(groupId)?.values() ?? []) count += size;
+  const isWithoutOffsets = count === deleted.length && !offsets.hasPendingTransactions(groupId);
   if (isWithoutOffsets && canBeReplaced(group)) pushAll(records, group.tombstones());
 }
 
-/** Adds tombstones for the group's expired offsets. Returns whether the group has no offsets left. */
-function expireGroupOffsets(context: GroupContext, group: Group, records: CoordinatorRecord[]): boolean {
-  const { offsets, config, clock } = context;
-  const { groupId } = group;
-  const nowMs = clock.wallMs();
-  const offsetsRetentionMs = config().get('offsets.retention.minutes') * 60_000;
-  let isWithoutOffsets = !offsets.hasPendingTransactions(groupId);
-  for (const [topic, partitions] of offsets.topics(groupId) ?? []) {
-    const inUse = isRedriveProgress(context, groupId, topic) || group.isSubscribedTo(topic);
+/** The offsets that are past their retention time, whether they expire or become stale. */
+function oldOffsetsOf(context: GroupContext, group: Group): OldOffset[] {
+  const old: OldOffset[] = [];
+  for (const [topic, partitions] of context.offsets.topics(group.groupId) ?? []) {
     for (const [partition, committed] of partitions) {
-      const retentionStart = group.retentionStart(committed.commitTimestamp);
-      const canDelete =
-        !inUse &&
-        isExpired(committed, retentionStart, { nowMs, offsetsRetentionMs }) &&
-        !offsets.hasPendingTransactions(groupId, topic, partition);
-      if (canDelete) records.push(OFFSET_COMMIT.tombstone({ group: groupId, topic, partition }));
-      else isWithoutOffsets = false;
+      const sinceMs = unusedSince(context, group, { topic, partition, committed });
+      if (sinceMs !== undefined) old.push({ topic, partition, committed, sinceMs });
     }
   }
-  return isWithoutOffsets;
+  return old;
+}
+
+/** When the retention time of an unused offset began. Undefined unless that time has passed. */
+function unusedSince(
+  context: GroupContext,
+  group: Group,
+  { topic, partition, committed }: GroupOffset,
+): Timestamp | undefined {
+  const { offsets, config, clock } = context;
+  const sinceMs = group.retentionStart(committed.commitTimestamp);
+  if (sinceMs === undefined) return undefined;
+  const { expireTimestamp } = committed;
+  const endMs = expireTimestamp === -1 ? sinceMs + config().get('offsets.retention.minutes') * 60_000 : expireTimestamp;
+  if (clock.wallMs() < endMs) return undefined;
+  const isInUse =
+    isRedriveProgress(context, group.groupId, topic) ||
+    group.isSubscribedTo(topic) ||
+    offsets.hasPendingTransactions(group.groupId, topic, partition);
+  return isInUse ? undefined : sinceMs;
 }
 
 /**
@@ -77,15 +136,6 @@ function expireGroupOffsets(context: GroupContext, group: Group, records: Coordi
  */
 export function isRedriveProgress(context: GroupContext, groupId: string, topic: string): boolean {
   return groupId.endsWith(REDRIVE_SUFFIX) && takesDeadLetters(topicConfigsOf(context.image(), topic));
-}
-
-function isExpired(
-  { expireTimestamp }: CommittedOffset,
-  retentionStart: Timestamp | undefined,
-  { nowMs, offsetsRetentionMs }: { readonly nowMs: Timestamp; readonly offsetsRetentionMs: number },
-): boolean {
-  if (retentionStart === undefined) return false;
-  return expireTimestamp === -1 ? nowMs - retentionStart >= offsetsRetentionMs : nowMs >= expireTimestamp;
 }
 
 /** Creates tombstones for all offsets of a group, including those of open transactions. */

@@ -7,6 +7,7 @@ import { LOCAL_COMMIT_EPOCH } from '../../../config/mirrors.ts';
 import type { GroupContext } from '../group-type.ts';
 import type { CommittedOffset } from './committed-offsets.ts';
 import { isDeletedTopic } from './deleted-topics.ts';
+import { isStale } from './expiry.ts';
 
 export type FetchGroup = Omit<OffsetFetchRequest['groups'][number], 'includeTimes'> & {
   readonly includeTimes?: boolean;
@@ -52,7 +53,8 @@ export function fetchOffsets(
     // The cluster or the consumers may have been down earlier, in which case the group could not commit.
     const ableSince = Math.max(context.loadedAtMs, context.rebalances.calmEndedAt(groupId), turnover?.resumedAt ?? 0);
     const unchangedSince = Math.max(committed.unchangedSince, ableSince);
-    return { ...described, ...turnover?.describe({ topic, partition }, committed), unchangedSince };
+    const stale = isStale(context, groups.get(groupId)!, { topic, partition, committed }) && { isStale: true };
+    return { ...described, ...turnover?.describe({ topic, partition }, committed), unchangedSince, ...stale };
   };
   if (topics === null) {
     const all: FetchedGroup['topics'][number][] = [];

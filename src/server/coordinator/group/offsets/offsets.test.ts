@@ -115,6 +115,25 @@ describe('committed offsets', () => {
     assert.deepEqual(await groups(broker), []);
   });
 
+  it('last by default, and are left out of the metrics once they are stale', async () => {
+    const broker = await SimulatedGroupBroker.create();
+    const measured = () => [...broker.coordinator.progress()].map(({ groupId }) => groupId);
+    await commit(broker, 1);
+    await broker.advance(167 * HOUR_MS);
+    assert.deepEqual(measured(), ['g']);
+    await passHours(broker, 25);
+    assert.deepEqual([await committedOffset(broker), await groups(broker), measured()], [1, ['g Empty'], []]);
+    await commit(broker, 2);
+    assert.deepEqual(measured(), ['g']);
+  });
+
+  it('expire at the retention time of their commit, even by default', async () => {
+    const broker = await SimulatedGroupBroker.create();
+    await commit(broker, 1, { retentionTimeMs: HOUR_MS });
+    await passHours(broker, 2);
+    assert.deepEqual(await groups(broker), []);
+  });
+
   it('do not expire if they track the progress of a redrive', async () => {
     const broker = await SimulatedGroupBroker.create({ config: { 'offsets.retention.minutes': '60' } });
     const config = {

@@ -70,7 +70,9 @@ function totalRate(topics: readonly TopicState[], rate: 'recordsPerSecond' | 'by
 
 function lagOf({ groups, mayLackGroups }: ClusterSnapshot): number | null {
   if (groups === undefined || mayLackGroups) return null;
-  const all = [...groups.values()].flatMap(({ partitions }) => partitions);
+  const all = [...groups.values()].flatMap(({ partitions, offsets }) =>
+    partitions.filter((_, at) => !offsets[at]?.isStale),
+  );
   return all.some(({ isUnknown }) => isUnknown) ? null : (sumOf(all.map(({ lag }) => lag)) ?? 0);
 }
 
