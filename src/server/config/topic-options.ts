@@ -99,7 +99,7 @@ export const topicOptions = {
   ),
   'max.compaction.lag.ms': long(
     { default: LONG_MAX, min: 1 },
-    "Maximum age of a record before it is compacted. As in Kafka, an idle partition's active segment is not compacted until another record arrives.",
+    'Maximum age of a record before it is compacted, even if its partition receives no further records.',
   ),
   'max.decompressed.message.bytes': int(
     { default: MAX_RECORD_BYTES, min: 1, max: MAX_RECORD_BYTES },

@@ -226,7 +226,7 @@ export const logOptions = {
   ),
   'log.cleaner.max.compaction.lag.ms': long(
     { default: LONG_MAX, min: 1, mode: CLUSTER_WIDE },
-    "Maximum age of a record before it is compacted. As in Kafka, an idle partition's active segment is not compacted until another record arrives.",
+    'Maximum age of a record before it is compacted, even if its partition receives no further records.',
   ),
 
   'producer.id.expiration.ms': int(

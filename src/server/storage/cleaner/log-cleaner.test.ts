@@ -276,3 +276,35 @@ test('the throttle limits the average rate', async () => {
   await wait;
   assert.equal(done, true);
 });
+
+test('max.compaction.lag.ms compacts the active segment of a quiet log, at most once per lag', async () => {
+  await withTemporary(async (path) => {
+    const clock = new JumpingClock();
+    const lagMs = 60_000;
+    const [log, unlimited] = [{ ...COMPACT, maxCompactionLagMs: lagMs }, COMPACT].map((config, index) =>
+      newLog(`${path}/t-${index}`, config, testDependencies({ clock })),
+    );
+    const { cleaner } = cleanerOf([log!, unlimited!], clock);
+    const write = (target: Log, ...values: string[]) =>
+      append(
+        target,
+        values.map((value) => ({ key: 'a', value })),
+      );
+    for (const each of [log!, unlimited!]) write(each, 'old', 'new');
+    clock.advance(lagMs);
+    assert.equal(await cleaner.cleanAll(), 0);
+    clock.advance(1);
+    assert.equal(await cleaner.cleanAll(), 1);
+    assert.deepEqual(readEntries(log!), ['1:a=new']);
+    // This record's timestamp is overdue on arrival.
+    write(log!, 'late');
+    assert.equal(await cleaner.cleanAll(), 0);
+    clock.advance(lagMs);
+    assert.equal(await cleaner.cleanAll(), 1);
+    assert.deepEqual(readEntries(log!), ['2:a=late']);
+    clock.advance(1000 * lagMs);
+    assert.equal(await cleaner.cleanAll(), 0);
+    assert.equal(unlimited!.maintenance.segmentSummaries().length, 1);
+    await Promise.all([log!.close(), unlimited!.close(), cleaner.close()]);
+  });
+});

@@ -257,6 +257,8 @@ export class LogCleaner {
     for (const log of [...this.#options.logs()]) {
       if (this.#budget.isSpent()) await this.#budget.next('choosing a log to compact');
       if (!log.config.compactPolicy || this.#uncleanable.has(log)) continue;
+      const rolling = this.#lacksHighWatermark(log) ? undefined : log.compaction.rollIfOverdue();
+      if (rolling !== undefined) await rolling;
       const range = await this.#rangeOf(log, nowMs);
       if (range !== undefined && (best === undefined || range.ratio > best.range.ratio)) best = { log, range };
     }

@@ -1,4 +1,5 @@
 import { assert } from '../../../common/base/assert.ts';
+import { unmovedClock } from '../../../common/base/clock.ts';
 import { SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import type { ProducerEntry } from '../producers/producer-entry.ts';
@@ -47,6 +48,8 @@ export class LogCompaction {
   readonly #reader: Pick<LogReader, 'isReplaying'>;
   /** Set while a compaction runs. */
   #isStopped: (() => boolean) | undefined;
+  /** When `rollIfOverdue` last closed a segment, on the monotonic clock. */
+  #overdueRollMs = Number.NEGATIVE_INFINITY;
 
   constructor(log: Parts, trimmer: LogTrimmer, reader: LogReader) {
     this.#log = log;
@@ -119,6 +122,30 @@ export class LogCompaction {
     }
     // Compaction needs the flush anyway, and it gives the high watermark time to reach the new segment.
     await durability.flush().catch(() => undefined);
+  }
+
+  /**
+   * Closes the active segment if it has a record older than max.compaction.lag.ms. Appends do that too, but a quiet log has none.
+   * Undefined if there is nothing to do. Never rejects.
+   */
+  rollIfOverdue(): Promise<void> | undefined {
+    const { config, clock, segments, health } = this.#log;
+    const lagMs = config.maxCompactionLagMs;
+    // Producers' clocks do not follow a test cluster's.
+    const nowMs = unmovedClock(clock).wallMs();
+    if (lagMs > nowMs || !this.isWritable || segments.active.size === 0) return undefined;
+    // A stream of old timestamps would otherwise have the whole log compacted at every check.
+    if (clock.monotonicMs() - this.#overdueRollMs < lagMs) return undefined;
+    const { active } = segments;
+    try {
+      if (oldestRecordMs(active) >= nowMs - lagMs) return undefined;
+    } catch (error) {
+      health.noteError(error, 'check what must be compacted');
+      return undefined;
+    }
+    return this.roll().then(() => {
+      if (segments.active !== active) this.#overdueRollMs = clock.monotonicMs();
+    });
   }
 
   /** `work` calls `prepare`, `replace` and `finish`. Resolves with undefined if it stopped early, or hit an I/O error. */
@@ -242,10 +269,15 @@ async function firstUncleanableOffset(log: Parts, from: Offset, nowMs: Timestamp
 function isOverdue(log: Parts, from: Offset, nowMs: Timestamp): boolean {
   const { maxCompactionLagMs } = log.config;
   if (maxCompactionLagMs > nowMs) return false;
-  return closedSegments(log, from).some((segment) => {
-    const first = segment.firstTimestamp();
-    return first > 0 && first < nowMs - maxCompactionLagMs;
-  });
+  return closedSegments(log, from).some(
+    (segment) => segment.size > 0 && oldestRecordMs(segment) < nowMs - maxCompactionLagMs,
+  );
+}
+
+/** Like retention, falls back to the time of the last write if the records have no timestamps. */
+function oldestRecordMs(segment: Segment): Timestamp {
+  const first = segment.firstTimestamp();
+  return first >= 0 ? first : segment.modifiedMs();
 }
 
 /** The segment that holds `from` and the later ones, without the active one. */
