@@ -17,7 +17,7 @@ const END: ProblemKind = {
   severity: 'warning',
   summary: 'A log has lost its newest records while the broker was stopped',
   remedy:
-    'New records reuse the lost offsets, so reset the consumer groups. Restore a backup under a different topic name. This finding clears on restart.',
+    'New records continue after the lost offsets. To recover the lost records, restore a backup under a different topic name. This finding clears on restart.',
 };
 
 export function watchLostRecords(logs: () => Iterable<Log>, image: () => MetadataImage): Feature {

@@ -262,6 +262,7 @@ export class Partition {
       const isPrefix = this.commits.matchedEpoch === state.leaderEpoch - 1;
       this.#leadership.inherit(isPrefix ? previous.leader : undefined);
     }
+    this.log.appender.skipLostOffsets(state.leaderEpoch);
     this.commits.advance();
   }
 

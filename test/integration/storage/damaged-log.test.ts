@@ -11,6 +11,7 @@ import { listOffsets } from '../../../src/common/protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
 import * as batch from '../../../src/common/records/batch.ts';
 import { matchesChecksum } from '../../../src/common/records/bounds.ts';
+import { Client } from '../../../src/index.ts';
 import { batchOf, fetchFrom, produceTo, readAll, valuesIn } from '../../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../../harness/protocol/test-connection.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
@@ -224,4 +225,21 @@ test('doctor reports that the newest segment of a sole replica is missing', asyn
   rmSync(segmentsOf(dataDirectory).at(-1)!.path);
   const { broker } = await startBrokerOn(context, dataDirectory);
   assert.match(await doctor(broker), new RegExp(`log-end-lost.*before offset ${RECORDS} `, 's'));
+});
+
+test('a flipped bit in the last base offset costs that batch, but no offset is reused', async (context) => {
+  const dataDirectory = await writePartitions(context);
+  damageBatch(segmentsOf(dataDirectory).at(-1)!, RECORDS - 1, (bytes, at) => {
+    bytes[at + 7]! ^= 32;
+  });
+  const { broker, connection } = await startBrokerOn(context, dataDirectory);
+  assert.equal((await fetchFrom(connection, { topic: TOPIC }, RECORDS)).errorCode, ErrorCode.NONE);
+  assert.equal((await produceTo(connection, { topic: TOPIC }, batchOf(['new']))).baseOffset, RECORDS);
+  await using client = new Client({ brokers: `127.0.0.1:${broker.port}` });
+  const consumer = client.consumer({ until: 'end', offsetReset: 'earliest' });
+  consumer.assign([{ topic: TOPIC, partition: 0 }]);
+  const values = [];
+  for await (const { value } of consumer) values.push(String(value));
+  assert.deepEqual(values, [...valuesFrom(0, RECORDS - 1), 'new']);
+  assert.match(await doctor(broker), /log-end-lost/);
 });

@@ -1,6 +1,7 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
+import { buildBatch } from '../../../common/records/builder.ts';
 import { validateBatches } from '../../../common/records/validate.ts';
 import {
   type AppendOutcome,
@@ -14,6 +15,7 @@ import {
   rejectAppend,
 } from '../record-work/prepare-append.ts';
 import { type CostlyBatch, recordCostUs } from '../record-work/record-cost.ts';
+import { MAX_RELATIVE_OFFSET } from '../segment/offset-index.ts';
 import type { LogParts } from './log-parts.ts';
 import type { LogProducers } from './log-producers.ts';
 import type { WriteTime } from './log-writes.ts';
@@ -54,6 +56,11 @@ export class LogAppender {
     const { writes, health } = this.#log;
     writes.prepare(time);
     if (!health.isUsable) return rejectAppend(ErrorCode.KAFKA_STORAGE_ERROR, health.unusableReason);
+    if (this.#wouldReuseOffsets()) {
+      // The caller may have predicted the offsets of its records, so it has to start over.
+      this.skipLostOffsets(options.leaderEpoch);
+      return rejectAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'the log has not yet skipped the offsets of its lost records');
+    }
     const config = configForAppend(this.#log.config, options);
     const nowMs = this.#log.ioBatch.wallMs();
     const prepared = options.prepared?.config === config ? options.prepared : undefined;
@@ -72,6 +79,28 @@ export class LogAppender {
     const rejected = writes.add(bytes, lastOffset, maxTimestamp, time);
     if (rejected !== undefined) this.#producers.expectRetry(bytes);
     return this.#appended(rejected, firstOffset, lastOffset, appendTimeMs);
+  }
+
+  /**
+   * For a new leader whose recovery has lost durable records: fills their offsets with an empty batch, like those that compaction
+   * leaves. Otherwise new records would get the same offsets, and consumers that are past them would never see those records.
+   */
+  skipLostOffsets(leaderEpoch: LeaderEpoch): void {
+    if (!this.#wouldReuseOffsets()) return;
+    const { writes, gaps, durability, logger } = this.#log;
+    const [from, to] = [writes.end, gaps.endBeforeLoss];
+    const baseOffset = Math.max(from, to - MAX_RELATIVE_OFFSET);
+    const filler = buildBatch({ records: [], baseOffset, lastOffsetDelta: to - 1 - baseOffset, leaderEpoch });
+    // The log reports a failure itself.
+    if (!this.appendAsFollower(filler, {}, 'soon').ok) return;
+    void durability.flushAfterWrites();
+    logger.warn('Skipping the offsets of records that were lost from the end of the log', { from, to });
+  }
+
+  /** A mirror or a restore appends the lost records again. */
+  #wouldReuseOffsets(): boolean {
+    const { gaps, writes, config } = this.#log;
+    return gaps.endBeforeLoss > writes.end && config.policy.writeRejection === undefined;
   }
 
   /**

@@ -27,7 +27,7 @@ interface GapParts extends Uses<'fileSystem' | 'partitionDirectory' | 'offsets' 
 export interface LostRecords {
   /** The offset after the last lost record. */
   readonly endOffset: Offset;
-  /** The lost records were the newest in the log, so their offsets are reused. */
+  /** The lost records were the newest in the log, so a leader has to skip their offsets. */
   readonly wereLast: boolean;
 }
 
@@ -74,6 +74,12 @@ export class SegmentGaps {
   /** The latest known losses, until the log start offset passes them. */
   get lost(): LostRecords[] {
     return this.#lost.filter(({ endOffset }) => endOffset > this.#log.offsets.localStart);
+  }
+
+  /** The end offset that the log had before it lost its newest records, or 0. A truncation gives up those offsets. */
+  get endBeforeLoss(): Offset {
+    if (this.#lost.length === 0 || this.#log.offsets.truncations > 0) return 0;
+    return this.#lost.find(({ wereLast }) => wereLast)?.endOffset ?? 0;
   }
 
   noteLost(lost: LostRecords): void {

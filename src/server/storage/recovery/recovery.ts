@@ -9,7 +9,7 @@ import { messageOf } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
-import { crc32c } from '../../../common/records/crc32c.ts';
+import { matchesChecksum } from '../../../common/records/bounds.ts';
 import { ownerRemedy } from '../../system/files/foreign-owner.ts';
 import type { Steps } from '../../system/scheduling/steps.ts';
 import {
@@ -203,8 +203,15 @@ async function firstUnchecked(log: LogParts, options: RecoveryOptions): Promise<
     log.logger.warn('Rebuilding the indexes of a segment', { segment: segment.baseOffset });
     segment.rebuildIndexes();
   }
-  // A clean shutdown leaves nothing after the last batch. If there is something, the shutdown was not clean.
-  return first === segments.length && !endsWithBatch(log) ? segments.length - 1 : first;
+  return first === segments.length && !endsAsClosed(log, options) ? segments.length - 1 : first;
+}
+
+/**
+ * Sets the end offset, and returns whether the log ends as a clean shutdown leaves it: with a batch, at the recovery point. No
+ * checksum covers the base offset of that batch.
+ */
+function endsAsClosed(log: LogParts, { recoveryPoint }: RecoveryOptions): boolean {
+  return endsWithBatch(log) && log.offsets.end >= recoveryPoint && log.segments.active.canHold(log.offsets.end - 1);
 }
 
 /** Sets the end offset from the last segment. Returns false if its file has other bytes after the last batch. */
@@ -357,7 +364,8 @@ async function checkSegment(log: LogParts, segment: Segment, resumed: ResumePoin
   const file = segment.borrow();
   const rewriter = new TailRewriter(file, log.fileSystem);
   try {
-    while ((await next(cursor, file)) && isValid(segment, cursor, log.offsets.end)) {
+    let hasBatch = await next(cursor, file);
+    for (; hasBatch && isValid(segment, cursor, log.offsets.end); hasBatch = await next(cursor, file)) {
       if (batch.lastOffset(cursor.bytes, cursor.at) >= log.offsets.recoveryPoint) rewriter.add(cursor);
       log.gaps.noteBatch(cursor.bytes, cursor.at, log.offsets.end);
       segment.added(cursor.bytes, cursor.at);
@@ -367,6 +375,12 @@ async function checkSegment(log: LogParts, segment: Segment, resumed: ResumePoin
       if (completed !== undefined) log.segments.indexTransaction(segment, completed);
     }
     rewriter.finish();
+    // A batch that is intact except for its base offset was written completely, so it may have been acknowledged.
+    let lostTo = log.offsets.end;
+    for (; hasBatch && matchesChecksum(cursor.bytes, cursor.at); hasBatch = await next(cursor, file))
+      lostTo += batch.lastOffsetDelta(cursor.bytes, cursor.at) + 1;
+    if (lostTo > log.offsets.end)
+      log.gaps.noteLost({ endOffset: Math.max(lostTo, log.offsets.recoveryPoint), wereLast: true });
   } finally {
     segment.file.giveBack();
   }
@@ -375,11 +389,11 @@ async function checkSegment(log: LogParts, segment: Segment, resumed: ResumePoin
   return fileBytes - segment.size;
 }
 
-function isValid(segment: Segment, { bytes, at, size }: BatchCursor, previousEnd: Offset): boolean {
+function isValid(segment: Segment, { bytes, at }: BatchCursor, previousEnd: Offset): boolean {
   const base = batch.baseOffset(bytes, at);
   if (base < previousEnd || !Number.isSafeInteger(base) || batch.lastOffsetDelta(bytes, at) < 0) return false;
   if (!segment.canHold(batch.lastOffset(bytes, at))) return false;
-  return crc32c(bytes, at + batch.CRC_START, at + size) === batch.storedCrc(bytes, at);
+  return matchesChecksum(bytes, at);
 }
 
 /** According to the checkpoint, all records in the files were deleted. This happens if an older directory was restored. */
