@@ -85,6 +85,8 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
         'Records the offset below which a [gap](storage.md#offset-gaps) between segments does not indicate data loss.',
       '*/sluice-compacted-to-*':
         'Records the offset below which a follower is [rebuilt](replication.md#rebuilding-a-replica) instead of truncated. If the file is lost, the cleaner checkpoint takes its place. A value that is too high causes one needless rebuild.',
+      '*/sluice-backfill-*':
+        'The name is `sluice-backfill-OFFSET-FIRST_MS-LAST_MS`. It records when the segment that contains `OFFSET` received its first and last [batch that had already expired](storage.md#retention-of-backfilled-records). If the file is lost, or Kafka or Sluice 0.8.0 runs on the directory, retention uses the timestamps of the records.',
       '*/sluice-pruned-*':
         'Records how far a pruned log must reach to contain the replacements of its deleted records. If the file is lost or outdated, a follower that has pruned more than its leader is [rebuilt](replication.md#rebuilding-a-replica) instead of truncated.',
       '*/sluice-remainder-of-*':
@@ -201,6 +203,8 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
         'Redrive progress is stored in the committed offsets and offset metadata of the `GROUP.redrive` group.',
       'end of a pause':
         'Tagged field 10000 of an offset range in `__share_group_state` records when the retry backoff ends. Without this field, the records can be redelivered immediately.',
+      'backfill time':
+        "Tagged field 10000 of a segment's first record in `__remote_log_metadata` stores when the segment last received a [batch that had already expired](storage.md#retention-of-backfilled-records). The manifest has the same time as `sluiceBackfillMs` under `remoteLogSegmentMetadata`. Without it, retention uses the segment's maximum timestamp.",
       'transaction positions':
         'On a single node, tagged field 10000 of a record in `__transaction_state` stores the topic ID, partition, first offset and leader epoch of the transaction in each of its partitions. Without this field, a [lost marker](transactions.md#recovery-after-a-power-failure) is not rewritten.',
       'copied progress':

@@ -50,6 +50,7 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.details: unknown to Kafka':
     'a tagged field, which Kafka skips',
   'ShareAcknowledgeResponse.responses.partitions.queue: unknown to Kafka': 'a tagged field, which Kafka skips',
+  'RemoteLogSegmentMetadataRecord.backfillMs: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ShareSnapshotValue.stateBatches.notBeforeMs: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ShareUpdateValue.stateBatches.notBeforeMs: unknown to Kafka': 'a tagged field, which Kafka skips',
   'SluiceQueryRequest: unknown to Kafka': 'only for brokers that announce it',
@@ -103,6 +104,7 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'OffsetFetchResponse.groups.topics.partitions.unchangedSince: unknown to Kafka': 'sent only for includeTimes',
   'OffsetFetchResponse.groups.topics.partitions.restartedAt: unknown to Kafka': 'sent only for includeTimes',
   'OffsetFetchResponse.groups.topics.partitions.stalledSince: unknown to Kafka': 'sent only for includeTimes',
+  'OffsetFetchResponse.groups.topics.partitions.isStale: unknown to Kafka': 'sent only for includeTimes',
   'OffsetFetchResponse.groups.topics.partitions.stops: unknown to Kafka': 'sent only for includeTimes',
   'ListConfigResourcesRequest.clientMetrics: unknown to Kafka': 'a tagged field, which other brokers skip',
   'ListConfigResourcesResponse.clients: unknown to Kafka': 'only for requests with the field above',

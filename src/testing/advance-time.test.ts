@@ -101,6 +101,17 @@ for (const [layout, options] of Object.entries(LAYOUTS)) {
       }
     });
 
+    test('a backfilled record is kept for retention.ms from its arrival', async () => {
+      await createTopic('history', { 'retention.ms': String(7 * DAY) });
+      for (const value of ['first', 'second']) {
+        await cluster.produce('history', [{ value, timestamp: Date.now() - 30 * DAY }]);
+        await cluster.advanceTime(7 * DAY - MINUTE);
+        assert.deepEqual(await values('history'), [value]);
+        await cluster.advanceTime(MINUTE);
+        assert.deepEqual(await values('history'), []);
+      }
+    });
+
     test('retention deletes finished jobs', async () => {
       const queue = cluster.client().queue<string>('mails');
       void queue.process(() => 'sent');
@@ -138,14 +149,16 @@ for (const [layout, options] of Object.entries(LAYOUTS)) {
       assert.deepEqual(await values('users'), ['2']);
     });
 
-    test('the offsets of a group without members expire', async () => {
+    test('the offsets of a group without members last as long as their topic', async () => {
       await createTopic('orders', {});
       const admin = cluster.client().admin();
       await admin.commitGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 0n }]);
-      await cluster.advanceTime(6 * DAY);
+      await cluster.advanceTime(400 * DAY);
       assert.equal((await admin.listGroups()).length, 1);
-      await cluster.advanceTime(DAY);
-      assert.deepEqual(await admin.listGroups(), []);
+      assert.deepEqual(
+        (await admin.groupOffsets('billing')).map(({ offset }) => offset),
+        [0n],
+      );
     });
 
     test('an open transaction is aborted', async (context) => {
@@ -182,3 +195,13 @@ for (const [layout, options] of Object.entries(LAYOUTS)) {
     });
   });
 }
+
+test('offsets expire if offsets.retention.minutes is set', async () => {
+  await using cluster = await startCluster({ config: { 'offsets.retention.minutes': 10_080 }, topics: ['orders'] });
+  const admin = cluster.client().admin();
+  await admin.commitGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 0n }]);
+  await cluster.advanceTime(6 * DAY);
+  assert.equal((await admin.listGroups()).length, 1);
+  await cluster.advanceTime(DAY);
+  assert.deepEqual(await admin.listGroups(), []);
+});

@@ -8,6 +8,7 @@ import { isPrepared, type Transaction } from '../server/coordinator/transaction/
 import type { JobLedger } from '../server/queues/jobs/job-ledger.ts';
 import { timesOf } from '../server/queues/jobs/schedule-times.ts';
 import type { Partition } from '../server/replication/partition.ts';
+import { retainedSinceMs } from '../server/storage/logs.ts';
 import { leaderOf } from './partition-bounds.ts';
 import type { RecordAges } from './record-ages.ts';
 import type { RunningCluster } from './running-cluster.ts';
@@ -145,7 +146,7 @@ function expiredTo(replica: Partition, ages: RecordAges, nowMs: Timestamp): numb
   if (!config.deletePolicy || config.retentionMs < 0) return 0;
   const kept = maintenance
     .segmentSummaries()
-    .find((each) => nowMs - ages.timeOf(replica, each.nextOffset - 1, each.maxTimestamp) < config.retentionMs);
+    .find((each) => nowMs - ages.timeOf(replica, each.nextOffset - 1, retainedSinceMs(each)) < config.retentionMs);
   return kept?.baseOffset ?? endOffset;
 }
 

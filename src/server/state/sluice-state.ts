@@ -103,6 +103,7 @@ export const SLUICE_STATE = {
     ['*/sluice-gaps-below-*', 'storage', 'empty', '2df36557', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-compacted-to-*', 'storage', 'empty', 'e35df83c8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-pruned-*', 'storage', 'empty', 'b6e24e7b3', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
+    ['*/sluice-backfill-*', 'storage', 'empty', 'next', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-remainder-of-*', 'storage', 'empty', 'b6e24e7b3', 'neither', 'accepted', 'never', 'accepted', 'kept'],
     ['__cluster_metadata-0/directory-id', 'metadata', 'text', 'a6113bd7', 'neither', 'accepted', 'never', 'accepted', 'kept'],
     ['__cluster_metadata-0/restoring', 'metadata', 'empty', '78167f8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
@@ -164,6 +165,7 @@ export const SLUICE_STATE = {
     ['copied progress', 'queues', 'special value', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
     ['local commit', 'mirror', 'special value', '2df36557', 'neither', 'never', 'never', 'never', 'kept'],
     ['conditional deletion', 'tier', 'special value', 'a6113bd7', 'neither', 'never', 'never', 'never', 'kept'],
+    ['backfill time', 'tier', 'tagged field', 'next', 'neither', 'accepted', 'never', 'never', 'kept'],
     ['reserved schema ids', 'registry', 'subjects', 'a6113bd7', 'both', 'never', 'never', 'never', 'kept'],
   ],
   object: [

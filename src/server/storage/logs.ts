@@ -21,7 +21,7 @@ export type { ReadOptions, ReadOutcome } from './log/log-reader.ts';
 export type { ArchivedLog, FollowerLog, ReadableLog } from './log/log-roles.ts';
 export type { TierStart } from './log/log-trimmer.ts';
 export type { WriteListener } from './log/log-writes.ts';
-export type { ClosedSegment, SegmentSummary } from './log/segment-copies.ts';
+export { type ClosedSegment, retainedSinceMs, type SegmentSummary } from './log/segment-copies.ts';
 export type { ActiveProducer } from './producers/producer-state.ts';
 export type { VerificationGuard, VerificationRequest } from './producers/transaction-verification.ts';
 export { BatchPreparer, type PreparedBatches } from './record-work/batch-preparer.ts';

@@ -8,6 +8,7 @@ import { crc32c } from '../../common/records/crc32c.ts';
 import { encodeEpochs } from '../storage/formats.ts';
 import type { ClosedSegment, SegmentSummary, TierConfig } from '../storage/logs.ts';
 import {
+  backfillField,
   objectName,
   partitionPrefix,
   type RemoteSegment,
@@ -219,6 +220,7 @@ export class Copier {
       startOffset: local.baseOffset,
       endOffset: local.nextOffset - 1,
       maxTimestampMs: local.maxTimestamp,
+      ...backfillField(local.backfillMs),
       brokerId: context.brokerId,
       eventTimestampMs: context.clock.wallMs(),
       leaderEpochs: local.epochs,

@@ -336,7 +336,7 @@ test('corruption and user errors are reported before anything changes', async (c
   await source.backup('create', directory);
   await target.refuses(
     ['restore', directory],
-    /retention would immediately delete restored records from these topics: orders/,
+    /these topics have expired records, which retention deletes no later than retention.ms after the restore: orders/,
   );
   const restore = ['restore', directory, '--config', 'retention.ms=-1'];
   await target.refuses([...restore, '--replication-factor', '3'], /pass --replication-factor 1/);

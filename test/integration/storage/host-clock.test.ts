@@ -91,14 +91,13 @@ async function startOffset(connection: TestConnection, topic: string): Promise<n
 }
 
 /**
- * Waits until retention has checked every log. The sign is that it deletes a record that is too old by either clock. It
+ * Waits until retention has checked every log. The sign is that it deletes a segment beyond `retention.bytes`. It
  * does so twice, because the first deletion can belong to a check that began before this call.
  */
 async function waitForRetentionCheck(connection: TestConnection): Promise<void> {
   for (let check = 0; check < 2; check++) {
-    await append(connection, EXPIRING, Date.now() - 5 * HOUR_MS);
     const first = await startOffset(connection, EXPIRING);
-    await append(connection, EXPIRING, Date.now() - 5 * HOUR_MS);
+    for (let count = 0; count < 3; count++) await append(connection, EXPIRING, Date.now());
     await until(async () => (await startOffset(connection, EXPIRING)) > first, 'retention deletes a segment');
   }
 }
@@ -124,7 +123,7 @@ test('if the host clock jumps by an hour, no record is deleted early and no time
   await makeTopic(connection, KEPT, {
     configs: { ...retention, 'message.timestamp.after.max.ms': String(3 * HOUR_MS) },
   });
-  await makeTopic(connection, EXPIRING, { configs: retention });
+  await makeTopic(connection, EXPIRING, { configs: { ...SMALL_SEGMENTS, 'retention.bytes': '400' } });
   await makeTopic(connection, 'stamped', { configs: { 'message.timestamp.type': 'LogAppendTime' } });
   const writtenMs = Date.now();
   for (let count = 0; count < 8; count++) await append(connection, KEPT, writtenMs);

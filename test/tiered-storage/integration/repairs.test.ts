@@ -61,11 +61,11 @@ class Scene {
   metadataRecords = () =>
     this.#nodes.node(1).services.logs.get({ topic: '__remote_log_metadata', partition: 0 })!.endOffset;
 
-  async send(count: number): Promise<void> {
+  async send(count: number, firstTimestamp = FIRST_TIMESTAMP): Promise<void> {
     await using producer = this.client.producer();
     for (let left = count; left > 0; left--) {
       const offset = this.#sent++;
-      await producer.send({ ...EVENTS, value: valueAt(offset), timestamp: FIRST_TIMESTAMP + 10 * offset });
+      await producer.send({ ...EVENTS, value: valueAt(offset), timestamp: firstTimestamp + 10 * offset });
     }
   }
 
@@ -267,4 +267,27 @@ test('a broker without a store is reported, both before and after it gets a tier
   await scene.untilFinding(/^broker 2 has no object store/);
   await scene.create({}, [1, 2]);
   assert.match(await scene.untilFinding(/^broker 2 has no object store/), /sluice.remote.storage.url/);
+});
+
+test('a remote backfill keeps its true timestamps and its hold, even for a leader that never had it', async () => {
+  await using scene = new Scene();
+  await scene.start(1);
+  await scene.start(2);
+  await scene.create({ ...FREED, 'retention.ms': '86400000' });
+  const timestamp = Date.now() - 30 * 86_400_000;
+  await scene.send(2, timestamp);
+  await scene.untilFreed(1);
+  const manifest = JSON.parse(
+    String(await scene.bucket.open().get(scene.keys('.rsm-manifest')[0]!, 2 ** 20)),
+  ).remoteLogSegmentMetadata;
+  assert.ok(manifest.maxTimestampMs <= timestamp + 10 && manifest.sluiceBackfillMs >= FIRST_TIMESTAMP);
+  await scene.lead([2]);
+  // The new leader has checked the retention once it has uploaded these records and freed its disk.
+  for (let round = 0; round < 2; round++) {
+    await scene.send(2, timestamp);
+    await scene.untilFreed(2);
+  }
+  await scene.assertReadable();
+  await scene.alter({ 'retention.ms': '1' });
+  await until(() => scene.log(2).startOffset === 6, 'a shorter retention ends the hold');
 });

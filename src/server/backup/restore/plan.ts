@@ -207,7 +207,7 @@ function checkRetention(job: PlanningJob, topics: readonly SavedTopic[]): void {
   if (expired.length === 0) return;
   job.missing(
     'expired-records',
-    `retention would immediately delete restored records from these topics: ${someOf(expired.map(({ name }) => name))}`,
+    `these topics have expired records, which retention deletes no later than retention.ms after the restore: ${someOf(expired.map(({ name }) => name))}`,
     'To keep the records, pass --config retention.ms=-1 or a longer retention period.',
   );
 }

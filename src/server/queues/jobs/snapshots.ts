@@ -5,6 +5,7 @@
 import type { Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { SnapshotItem } from '../../../common/protocol/state/job-state-record.ts';
+import { retainedSinceMs } from '../../storage/logs.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import { FULL_BATCH_BYTES } from './job-state-writer.ts';
 import type { LedgerParts } from './ledger-parts.ts';
@@ -121,7 +122,7 @@ export class Snapshots {
     const [first] = segments;
     if (first === undefined || (isCurrentSnapshot && first.baseOffset === offset)) return undefined;
     const laterBytes = segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, -first.sizeBytes);
-    const isTooOld = retentionMs >= 0 && this.#ledger.clock.wallMs() - first.maxTimestamp > retentionMs;
+    const isTooOld = retentionMs >= 0 && this.#ledger.clock.wallMs() - retainedSinceMs(first) > retentionMs;
     return isTooOld || (retentionBytes >= 0 && laterBytes >= retentionBytes) ? first.nextOffset : undefined;
   }
 

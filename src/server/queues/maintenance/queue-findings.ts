@@ -4,7 +4,7 @@ import { partitionName } from '../../../common/base/units.ts';
 import { servesQueues } from '../../../common/config-names/queues.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import type { LogManager } from '../../storage/logs.ts';
+import { type LogManager, retainedSinceMs } from '../../storage/logs.ts';
 import type { Problem, ProblemKind } from '../../system/problem.ts';
 import type { JobTable, Ledger, Ledgers } from '../jobs/ledger-types.ts';
 
@@ -113,7 +113,7 @@ function expiredBytesFrom({ source: { log } }: Ledger, offset: number, nowMs: nu
   for (const segment of log.maintenance.segmentSummaries()) {
     laterBytes -= segment.sizeBytes;
     if (segment.nextOffset <= offset) continue;
-    const isTooOld = retentionMs >= 0 && nowMs - segment.maxTimestamp > retentionMs;
+    const isTooOld = retentionMs >= 0 && nowMs - retainedSinceMs(segment) > retentionMs;
     if (!isTooOld && (retentionBytes < 0 || laterBytes < retentionBytes)) break;
     bytes += segment.sizeBytes;
   }

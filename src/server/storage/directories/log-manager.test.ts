@@ -94,7 +94,7 @@ test('retention runs 30 seconds after startup, even if its period is longer', as
   await withDirectories(1, async ([path]) => {
     const clock = new JumpingClock();
     const config = { ...defaultLogConfig, retentionMs: 1000, segmentBytes: 200 };
-    const manager = await opened([path!], { configOf: () => config }, { ...testDependencies(), clock });
+    const manager = await opened([path!], { configOf: () => config }, testDependencies({ clock }));
     const log = manager.getOrCreate(T0, TOPIC_ID, config);
     appendEach(log, ['a'.repeat(60), 'b'.repeat(60), 'c'.repeat(60)]);
     log.updateHighWatermark(3);

@@ -114,6 +114,7 @@ export class LogMove {
     const { startOffset, config } = current;
     future.setConfig(config);
     for (const name of current.marks.names) future.marks.add(name);
+    future.handover.copyBackfills(current.handover);
     future.markCompactedTo(current.compactedTo);
     future.maintenance.advanceStartOffset(startOffset);
     // Records may have been acknowledged as durable, so the copy must be durable before it replaces the log.

@@ -305,3 +305,27 @@ for (const [what, startOffset, endOffset] of [
     assert.deepEqual(stateOf((await start(world.disk)).manager.get(T0)!), state);
   });
 }
+
+test('a move keeps the arrival time of a backfill, and does not take other old records for one', async () => {
+  const world = await start(newDisk());
+  const { manager, clock } = world;
+  const log = manager.getOrCreate(T0, TOPIC_ID, CONFIG);
+  const append = (timestamp: number) =>
+    assert.ok(
+      log.appender.appendAsLeader(buildRecords({ values: ['x'.repeat(1500)], timestamp }), {
+        leaderEpoch: 0,
+        origin: 'client',
+      }).ok,
+    );
+  const arrivalMs = clock.wallMs();
+  for (const timestamp of [arrivalMs - CONFIG.retentionMs + 1, 1000]) append(timestamp);
+  clock.advance(1000);
+  assert.equal(manager.move(T0, '/b'), ErrorCode.NONE);
+  await moved(world);
+  const summaries = manager.get(T0)!.maintenance.segmentSummaries();
+  // The copy may have both batches in one segment.
+  assert.deepEqual(
+    summaries.flatMap(({ backfillMs }) => backfillMs ?? []),
+    [arrivalMs],
+  );
+});

@@ -8,6 +8,7 @@ import type { Offset, Timestamp, TopicPartition } from '../../../common/base/uni
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { LogConfig } from '../base/log-config.ts';
 import type { Log } from '../log/log.ts';
+import { retainedSinceMs } from '../log/segment-copies.ts';
 import type { OpenLogOptions } from '../recovery/open-log.ts';
 import type { AbortedTransaction } from '../segment/transaction-index.ts';
 
@@ -60,7 +61,7 @@ export function summaryIfIdle(log: Log, expected: UnopenedLog): LogSummary | und
     startEpoch: log.epochs.epochOf(startOffset),
     endOffset,
     oldestSegmentBytes: oldest!.sizeBytes,
-    oldestSegmentMs: size === 0 && second === undefined ? undefined : oldest!.maxTimestamp,
+    oldestSegmentMs: size === 0 && second === undefined ? undefined : retainedSinceMs(oldest!),
   };
 }
 

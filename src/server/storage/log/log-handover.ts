@@ -2,7 +2,7 @@ import type { Offset } from '../../../common/base/units.ts';
 import type { LogParts } from './log-parts.ts';
 import type { TierStart } from './log-trimmer.ts';
 
-type Parts = Pick<LogParts, 'durability' | 'health' | 'roller' | 'segments' | 'writes'> &
+type Parts = Pick<LogParts, 'backfills' | 'durability' | 'health' | 'roller' | 'segments' | 'writes'> &
   Pick<
     LogParts,
     | 'clock'
@@ -57,6 +57,11 @@ export class LogHandover {
   skipTo(endOffset: Offset): void {
     this.#log.roller.roll(endOffset);
     this.#log.offsets.appendedTo(endOffset);
+  }
+
+  /** Call when the copy has all batches, before its last flush. Throws the I/O error. */
+  copyBackfills(original: LogHandover): void {
+    this.#log.backfills.copyFrom(original.#log.backfills);
   }
 
   /** Takes the state that cannot be derived from the batches. The other log becomes unusable, and its pending flushes succeed. */

@@ -16,11 +16,13 @@ function agedLog(pendingChanges = () => undefined) {
   const clock = new SimulatedClock();
   const { disk, fileSystem } = simulatedDirectory();
   const dependencies = testDependencies({ fileSystem: Object.assign(fileSystem, { pendingChanges }), clock });
-  const log = newLog(DIRECTORY, { retentionMs: 10 * HOUR_MS }, dependencies);
+  const log = newLog(DIRECTORY, { retentionMs: -1 }, dependencies);
   for (let hour = 0; hour < SEGMENTS; hour++) {
     appendEach(log, ['v'], { timestamp: NOW_MS - (SEGMENTS - hour) * HOUR_MS });
     log.maintenance.roll();
   }
+  // Records that arrive expired would be kept.
+  log.setConfig({ ...log.config, retentionMs: 10 * HOUR_MS });
   disk.fault = (operation) => void (operation === 'rename' && clock.advance(0.1));
   const count = (suffix) => fileSystem.list(DIRECTORY).filter(({ name }) => name.endsWith(suffix)).length;
   return { log, clock, count };

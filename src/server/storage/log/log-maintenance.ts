@@ -13,7 +13,13 @@ import type { Segment } from '../segment/segment.ts';
 import type { LogCompaction } from './log-compaction.ts';
 import type { LogParts } from './log-parts.ts';
 import type { LogTrimmer } from './log-trimmer.ts';
-import { type ClosedSegment, readClosedSegment, type SegmentChecker, type SegmentSummary } from './segment-copies.ts';
+import {
+  type ClosedSegment,
+  readClosedSegment,
+  retainedSinceMs,
+  type SegmentChecker,
+  type SegmentSummary,
+} from './segment-copies.ts';
 
 /** Called for segments from the oldest on, until it returns false. */
 type IsExpired = (segment: Segment, next: Segment | undefined) => boolean;
@@ -53,7 +59,7 @@ const SIZE: RetentionRule = {
 
 const TIME: RetentionRule = {
   reason: 'time retention',
-  isExpired: ({ config }, nowMs) => exceedsAge(nowMs, config.retentionMs),
+  isExpired: exceedsAge,
 };
 
 /** What local retention would delete if everything were in tiered storage. */
@@ -153,6 +159,7 @@ export class LogMaintenance {
         byRule.set(rule, (byRule.get(rule) ?? 0) + count);
         deleted += count;
       }
+      this.#log.backfills.prune();
       if (this.#log.config.tier !== undefined && deleted < maxSegments) this.#rollIfLocallyExpired(nowMs);
       return deleted;
     } catch (error) {
@@ -265,11 +272,12 @@ export class LogMaintenance {
 
   /** The local segments, oldest first. The last one is active. */
   segmentSummaries(): SegmentSummary[] {
-    const { segments, offsets } = this.#log;
+    const { segments, offsets, backfills } = this.#log;
     return segments.all.map((segment, index, all) => ({
       baseOffset: segment.baseOffset,
       nextOffset: all[index + 1]?.baseOffset ?? offsets.end,
       sizeBytes: segment.size,
+      backfillMs: backfills.lastArrivalMs(index),
       get maxTimestamp() {
         return segment.retentionTimestamp();
       },
@@ -302,8 +310,12 @@ function exceedsSize({ segments }: LogParts, limitBytes: number): IsExpired {
   };
 }
 
-function exceedsAge(nowMs: Timestamp, limitMs: number): IsExpired {
-  return (segment) => limitMs >= 0 && nowMs - segment.retentionTimestamp() > limitMs;
+function exceedsAge({ config: { retentionMs }, segments, backfills }: LogParts, nowMs: Timestamp): IsExpired {
+  if (retentionMs < 0) return () => false;
+  return (segment) => {
+    const backfillMs = backfills.lastArrivalMs(segments.indexOf(segment.baseOffset));
+    return nowMs - retainedSinceMs({ maxTimestamp: segment.retentionTimestamp(), backfillMs }) > retentionMs;
+  };
 }
 
 /** One timestamp in the future must not keep this segment and all later ones on the disk (KAFKA-20609). */

@@ -11,6 +11,7 @@ import { IndexMemory } from '../segment/index-memory.ts';
 import { OpenFiles } from '../segment/open-files.ts';
 import { RecentWrites } from '../segment/recent-writes.ts';
 import { TailMemory } from '../segment/tail-memory.ts';
+import { Backfills } from './backfills.ts';
 import { CompactionMark } from './compaction-mark.ts';
 import { ConfigMarks } from './config-marks.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
@@ -49,6 +50,7 @@ export interface LogParts extends LogContext {
   readonly space: LogSpace;
   readonly durability: LogDurability;
   readonly gaps: SegmentGaps;
+  readonly backfills: Backfills;
   readonly roller: SegmentRoller;
   readonly writes: LogWrites;
   readonly marks: ConfigMarks;
@@ -76,7 +78,10 @@ export function createParts(
   const base = Object.assign(context, { health, files, indexes, pendingWrites: () => writes });
   const stored = Object.assign(base, { segments: new LogSegments(base), staged: new StagedWrites(base) });
   const durable = Object.assign(stored, { durability: new LogDurability(stored), space: new LogSpace(base) });
-  const gapped = Object.assign(durable, { gaps: new SegmentGaps(durable, fileNames) });
+  const gapped = Object.assign(durable, {
+    gaps: new SegmentGaps(durable, fileNames),
+    backfills: new Backfills(stored, fileNames),
+  });
   const rolled = Object.assign(gapped, { roller: new SegmentRoller(gapped) });
   const writes: LogWrites = new LogWrites(rolled);
   return Object.assign(rolled, {

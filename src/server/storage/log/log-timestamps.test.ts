@@ -68,7 +68,7 @@ describe('batches without a maximum timestamp', () => {
   );
 
   function fill(directory: string): Log {
-    const log = newLog(directory, CONFIG);
+    const log = newLog(directory, { ...CONFIG, retentionMs: -1 });
     for (const [index, timestamp] of timestamps.entries()) {
       if (index === 10) log.maintenance.roll();
       followWithoutMax(log, timestamp);

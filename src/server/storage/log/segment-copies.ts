@@ -15,8 +15,18 @@ export interface SegmentSummary {
   /** The base offset of the next segment, or the log's end. */
   readonly nextOffset: Offset;
   readonly sizeBytes: number;
-  /** The timestamp that retention uses. Reading it may read the end of the segment. */
+  /** The largest timestamp, or the file's if the records have none. Reading it may read the end of the segment. */
   readonly maxTimestamp: Timestamp;
+  /** When the segment last received a batch that had already expired. Undefined if it never did. */
+  readonly backfillMs?: Timestamp | undefined;
+}
+
+/** The time from which `retention.ms` counts. */
+export function retainedSinceMs({
+  maxTimestamp,
+  backfillMs = -1,
+}: Pick<SegmentSummary, 'maxTimestamp' | 'backfillMs'>): Timestamp {
+  return Math.max(maxTimestamp, backfillMs);
 }
 
 export interface ClosedSegment extends SegmentSummary {
@@ -64,6 +74,7 @@ export async function readClosedSegment(
       nextOffset,
       sizeBytes: segment.size,
       maxTimestamp: segment.retentionTimestamp(),
+      backfillMs: log.backfills.lastArrivalMs(log.segments.indexOf(baseOffset)),
       path: segment.file.path,
       epochs: epochsBetween(lineage, baseOffset, nextOffset),
       lineage,

@@ -4,6 +4,7 @@ import { MAX_JOB_PARTS } from '../../system/file-threads/write-thread.ts';
 import { maxSegmentMs } from '../base/log-config.ts';
 import { MAX_ROUND_BYTES } from '../files/write-backlog.ts';
 import { MAX_RELATIVE_OFFSET } from '../segment/offset-index.ts';
+import type { Backfills } from './backfills.ts';
 import type { Uses } from './log-context.ts';
 import type { LogDurability } from './log-durability.ts';
 import type { LogHealth } from './log-health.ts';
@@ -17,11 +18,14 @@ interface RollParts
   readonly health: LogHealth;
   readonly durability: LogDurability;
   readonly gaps: SegmentGaps;
+  readonly backfills: Backfills;
   readonly staged: StagedWrites;
 }
 
 /**
  * Decides when the active segment ends, and begins the next one, like `UnifiedLog.maybeRoll` and `roll` in Kafka.
+ *
+ * It also has `Backfills` record expired batches, because it knows which segment receives them.
  *
  * Invariants: every new segment has a producer snapshot from which recovery can start, and a failed roll changes nothing.
  */
@@ -36,11 +40,14 @@ export class SegmentRoller {
   /** Rolls unless `bytes` belong in the active segment. Throws the I/O error. */
   prepareWrite(bytes: Buffer, lastOffset: Offset, maxTimestamp: Timestamp): void {
     if (this.#mustRoll(bytes.length, lastOffset, maxTimestamp)) this.#rollFor(bytes);
+    this.#log.backfills.prepareWrite(bytes, bytes.length);
   }
 
   /** Rolls if necessary, and returns how many of the staged bytes to write next. Throws the I/O error. */
   prepareStagedWrite(staged: Buffer): number {
-    return this.#fittingBytes(staged, 0) || this.#rollFor(staged);
+    const length = this.#fittingBytes(staged, 0) || this.#rollFor(staged);
+    this.#log.backfills.prepareWrite(staged, length);
+    return length;
   }
 
   /** The same for staged bytes in several places, which the writer thread writes with one system call. */
@@ -48,10 +55,14 @@ export class SegmentRoller {
     let length = 0;
     for (const view of views.slice(0, MAX_JOB_PARTS)) {
       const fitting = this.#fittingBytes(view, length);
+      this.#log.backfills.prepareWrite(view, fitting);
       length += fitting;
       if (fitting < view.length) break;
     }
-    return length || this.#rollFor(views[0]!);
+    if (length > 0) return length;
+    const firstBytes = this.#rollFor(views[0]!);
+    this.#log.backfills.prepareWrite(views[0]!, firstBytes);
+    return firstBytes;
   }
 
   /** For a roll that cannot happen now, because the writer thread is using the active segment. */
@@ -91,6 +102,7 @@ export class SegmentRoller {
     if (active.size > 0 && active.size > config.segmentBytes - bytes) return true;
     if (!active.canHold(lastOffset) || (this.#isRollDue && active.size > 0)) return true;
     if (active.offsetIndex.isFull(config.indexMaxBytes) || active.timeIndex.isFull(config.indexMaxBytes)) return true;
+    if (active.size > 0 && this.#log.backfills.isRollDue()) return true;
     return active.size > 0 && active.ageMs(maxTimestamp, this.#log.clock) > maxSegmentMs(config) - active.jitterMs;
   }
 

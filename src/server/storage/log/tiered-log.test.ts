@@ -156,7 +156,13 @@ test('local retention applies by size or by age, unless the policy keeps the seg
     log.maintenance.advanceStartOffset(8);
     log.maintenance.applyRetention(0);
     assert.deepEqual(log.maintenance.segmentSummaries(), [
-      { baseOffset: 8, nextOffset: 9, sizeBytes: BATCH_BYTES, maxTimestamp: FIRST_TIMESTAMP + 8 },
+      {
+        baseOffset: 8,
+        nextOffset: 9,
+        sizeBytes: BATCH_BYTES,
+        maxTimestamp: FIRST_TIMESTAMP + 8,
+        backfillMs: undefined,
+      },
     ]);
   }
 });

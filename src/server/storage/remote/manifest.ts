@@ -1,13 +1,13 @@
 /**
  * A remote segment's manifest and its concatenated index object, in the format of Aiven's Kafka plugin. The plugin
  * rejects unknown fields, except under `remoteLogSegmentMetadata`, which it never reads, so Sluice stores its
- * additional checksums there.
+ * additional fields there.
  */
 import { SluiceError } from '../../../common/base/errors.ts';
 import { crc32c } from '../../../common/records/crc32c.ts';
 import type { EpochStart } from '../base/checkpoint-file.ts';
 import { objectName } from './object-names.ts';
-import { type RemoteSegment, type RemoteSegmentName, RemoteSegmentState } from './remote-segment.ts';
+import { backfillField, type RemoteSegment, type RemoteSegmentName, RemoteSegmentState } from './remote-segment.ts';
 
 /** In the order in which they appear in the `.indexes` object. */
 export const INDEX_KINDS = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
@@ -87,6 +87,7 @@ export function encodeManifest(segment: RemoteSegment, indexes: SegmentIndexes):
       eventTimestampMs: segment.eventTimestampMs,
       segmentLeaderEpochs: Object.fromEntries(segment.leaderEpochs.map((each) => [each.epoch, each.startOffset])),
       sluiceIndexChecksums: checksums,
+      sluiceBackfillMs: segment.backfillMs,
     },
   };
   return Buffer.from(JSON.stringify(manifest));
@@ -113,6 +114,7 @@ export function decodeManifest(name: RemoteSegmentName, bytes: Buffer): Manifest
   metadata.get('remoteLogSegmentId').get('id').expect(segmentId);
   metadata.get('startOffset').expect(startOffset);
   const endOffset = metadata.get('endOffset').integer(startOffset, Number.MAX_SAFE_INTEGER);
+  const backfill = metadata.get('sluiceBackfillMs');
   const segment: RemoteSegment = {
     topicId,
     topic,
@@ -121,6 +123,7 @@ export function decodeManifest(name: RemoteSegmentName, bytes: Buffer): Manifest
     startOffset,
     endOffset,
     maxTimestampMs: metadata.get('maxTimestampMs').integer(-(2 ** 63), 2 ** 63),
+    ...backfillField(backfill.value === undefined ? -1 : backfill.integer(0, Number.MAX_SAFE_INTEGER)),
     brokerId: metadata.get('brokerId').integer(-1, MAX_INT32),
     eventTimestampMs: metadata.get('eventTimestampMs').integer(-1, Number.MAX_SAFE_INTEGER),
     leaderEpochs: epochsOf(metadata.get('segmentLeaderEpochs')),

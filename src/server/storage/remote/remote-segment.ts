@@ -29,6 +29,8 @@ export interface RemoteSegment extends RemoteSegmentName {
   /** The last offset, inclusive as in Kafka. The next segment begins at `endOffset + 1`. */
   readonly endOffset: Offset;
   readonly maxTimestampMs: number;
+  /** Specific to Sluice: when the segment last received a batch that had already expired. Absent if it never did. */
+  readonly backfillMs?: number;
   /** The broker that wrote the latest metadata record for this segment. `eventTimestampMs` is when it did. */
   readonly brokerId: number;
   readonly eventTimestampMs: number;
@@ -47,4 +49,9 @@ export interface RemoteSegment extends RemoteSegmentName {
 export function epochInSegment(segment: RemoteSegment, offset: Offset): LeaderEpoch {
   if (offset < segment.startOffset || offset > segment.endOffset) return -1;
   return segment.leaderEpochs.findLast((entry) => entry.startOffset <= offset)?.epoch ?? -1;
+}
+
+/** The `backfillMs` field of a segment, for formats that store -1 or nothing if there was no backfill. */
+export function backfillField(backfillMs = -1): Pick<RemoteSegment, 'backfillMs'> {
+  return backfillMs < 0 ? {} : { backfillMs };
 }

@@ -9,6 +9,7 @@ import {
 } from '../../../common/protocol/state/remote-log-records.ts';
 import { partitionOfKey } from '../../../common/records/murmur2.ts';
 import {
+  backfillField,
   objectName,
   parseObjectName,
   type RemoteSegment,
@@ -50,6 +51,7 @@ export function encodeAddition(segment: RemoteSegment): Buffer {
     customMetadata: segment.customMetadata,
     remoteLogSegmentState: segment.state,
     txnIndexEmpty: segment.isTransactionIndexEmpty,
+    backfillMs: segment.backfillMs ?? -1,
   });
   return Buffer.concat([Buffer.of(FRAME_VERSION, additionRecord.type, 0), body]);
 }
@@ -124,6 +126,7 @@ function decodeAddition(value: Buffer): MetadataEvent {
     startOffset,
     endOffset,
     maxTimestampMs: record.maxTimestampMs,
+    ...backfillField(record.backfillMs),
     brokerId: record.brokerId,
     eventTimestampMs: record.eventTimestampMs,
     leaderEpochs: segmentLeaderEpochs

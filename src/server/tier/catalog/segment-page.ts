@@ -8,7 +8,12 @@ import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
 import { compareText } from '../../../common/base/text/compare-text.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import { type RemoteSegment, RemoteSegmentState, type TopicIdPartition } from '../../storage/remote-objects.ts';
+import {
+  backfillField,
+  type RemoteSegment,
+  RemoteSegmentState,
+  type TopicIdPartition,
+} from '../../storage/remote-objects.ts';
 import type { Block, CatalogFile } from './catalog-file.ts';
 
 export interface Entry {
@@ -177,6 +182,7 @@ type Row = [
   customMetadata: string | null,
   isTransactionIndexEmpty: boolean,
   state: RemoteSegmentState,
+  backfillMs?: number,
 ];
 
 function encodeEntries(entries: readonly Entry[]): Buffer {
@@ -194,6 +200,7 @@ function encodeEntries(entries: readonly Entry[]): Buffer {
       segment.customMetadata?.toString('base64') ?? null,
       segment.isTransactionIndexEmpty,
       segment.state,
+      segment.backfillMs ?? -1,
     ],
   );
   return Buffer.from(JSON.stringify(rows));
@@ -217,6 +224,7 @@ function decodeEntries({ topic, topicId, partition }: TopicIdPartition, bytes: B
       customMetadata: row[9] === null ? null : unpooled(Buffer.from(row[9], 'base64')),
       isTransactionIndexEmpty: row[10],
       state: row[11],
+      ...backfillField(row[12]),
     },
   }));
 }

@@ -1,6 +1,6 @@
 /** Decides where retention moves a tiered log's start offset, and which remote segments can then be deleted. */
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/units.ts';
-import type { SegmentSummary } from '../../storage/logs.ts';
+import { retainedSinceMs, type SegmentSummary } from '../../storage/logs.ts';
 import { type RemoteSegment, RemoteSegmentState } from '../../storage/remote-objects.ts';
 import type { Lineage } from '../catalog/catalog.ts';
 import { sharedEndOffset } from '../catalog/lineage.ts';
@@ -35,8 +35,10 @@ export function retainedStart(log: TieredLog, retention: Retention, nowMs: Times
     for (const { sizeBytes } of partsOf(log)) excessBytes += sizeBytes;
   }
   let start = log.startOffset;
-  for (const { nextOffset, sizeBytes, maxTimestamp } of partsOf(log)) {
-    const isOld = retentionMs >= 0 && maxTimestamp >= 0 && nowMs - maxTimestamp > retentionMs;
+  for (const part of partsOf(log)) {
+    const { nextOffset, sizeBytes } = part;
+    const sinceMs = retainedSinceMs(part);
+    const isOld = retentionMs >= 0 && sinceMs >= 0 && nowMs - sinceMs > retentionMs;
     if (nextOffset > keepFrom || !(isOld || excessBytes >= sizeBytes)) break;
     excessBytes -= sizeBytes;
     start = nextOffset;
@@ -56,7 +58,7 @@ function* partsOf(log: TieredLog): Generator<SegmentSummary> {
     const nextOffset = Math.min(readableEnd(segment, log.lineage), log.localStartOffset);
     if (nextOffset <= baseOffset) continue;
     const share = (nextOffset - baseOffset) / (segment.endOffset + 1 - segment.startOffset);
-    yield { baseOffset, nextOffset, sizeBytes: Math.ceil(segment.sizeBytes * share), maxTimestamp: timeOf(segment) };
+    yield { baseOffset, nextOffset, sizeBytes: Math.ceil(segment.sizeBytes * share), ...timesOf(segment) };
     position = nextOffset;
   }
   for (const segment of log.localSegments) {
@@ -143,7 +145,7 @@ export function* expiredLostSegments(log: TieredLog, retentionMs: number, nowMs:
   if (retentionMs < 0) return;
   for (const segment of lostSegments(log)) {
     if (segment.state !== RemoteSegmentState.COPY_SEGMENT_FINISHED) continue;
-    if (nowMs - timeOf(segment) <= retentionMs) return;
+    if (nowMs - retainedSinceMs(timesOf(segment)) <= retentionMs) return;
     yield segment;
   }
 }
@@ -152,8 +154,8 @@ function isLost(segment: RemoteSegment, { lostBeforeEpoch = 0 }: TieredLog): boo
   return lastEpochOf(segment) < lostBeforeEpoch;
 }
 
-function timeOf({ maxTimestampMs, eventTimestampMs }: RemoteSegment): Timestamp {
-  return maxTimestampMs >= 0 ? maxTimestampMs : eventTimestampMs;
+function timesOf({ maxTimestampMs, eventTimestampMs, backfillMs }: RemoteSegment) {
+  return { maxTimestamp: maxTimestampMs >= 0 ? maxTimestampMs : eventTimestampMs, backfillMs };
 }
 
 function lastEpochOf({ leaderEpochs }: RemoteSegment): LeaderEpoch {
