@@ -247,7 +247,13 @@ export class LogWorld {
   /** Starts a new leader epoch, as after every restart. */
   startLeaderEpoch({ model, ...partition }: WorldPartition): void {
     model.epoch++;
-    Log.partsOf(this.manager.get(partition)!).epochs.assign(model.epoch, model.end);
+    const log = this.manager.get(partition)!;
+    Log.partsOf(log).epochs.assign(model.epoch, model.end);
+    // After a crash inside a truncation, the checkpoints can still show the removed records as durable.
+    if (Log.partsOf(log).gaps.endBeforeLoss <= log.endOffset) return;
+    log.appender.skipLostOffsets(model.epoch);
+    log.writes.writeNow();
+    model.appended(readLogState(log).batches.at(-1)!);
   }
 
   /** Compares everything that can be read with the model. */

@@ -7,6 +7,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { listOffsets } from '../../../src/common/protocol/apis/list-offsets.ts';
 import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
 import * as batch from '../../../src/common/records/batch.ts';
@@ -242,4 +243,33 @@ test('a flipped bit in the last base offset costs that batch, but no offset is r
   for await (const { value } of consumer) values.push(String(value));
   assert.deepEqual(values, [...valuesFrom(0, RECORDS - 1), 'new']);
   assert.match(await doctor(broker), /log-end-lost/);
+});
+
+test('a queue continues after offsets that were skipped', async (context) => {
+  const dataDirectory = await writePartitions(context);
+  const run = async (use: (client: Client) => Promise<void>): Promise<void> => {
+    const { broker } = await startBrokerOn(context, dataDirectory);
+    const client = new Client({ brokers: `127.0.0.1:${broker.port}` });
+    await use(client).finally(() => client.close());
+    await broker.close();
+  };
+  await run(async (client) => {
+    const queue = client.queue<string>('mails', { partitions: 1 });
+    for (const value of ['kept', 'lost']) await queue.add(value);
+  });
+  const path = join(dataDirectory, 'mails-0', `${'0'.repeat(NAME_DIGITS)}.log`);
+  const bytes = readFileSync(path);
+  let at = 0;
+  while (!bytes.subarray(at, at + batch.batchBytes(bytes, at)).includes('lost')) at += batch.batchBytes(bytes, at);
+  writeFileSync(path, bytes.subarray(0, at));
+  await run(async (client) => {
+    const queue = client.queue<string>('mails');
+    const { id } = await queue.add('new');
+    const seen: string[] = [];
+    void queue.process(({ value }) => void seen.push(value));
+    await queue.result(id);
+    await eventually(async () =>
+      assert.deepEqual([seen.toSorted(), (await queue.counts()).waiting], [['kept', 'new'], 0]),
+    );
+  });
 });

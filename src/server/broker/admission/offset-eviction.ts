@@ -102,6 +102,8 @@ export class OffsetEviction implements Feature {
     const { groups, stateLimits } = this.#services;
     const bytes = (): number => groupBytes(groups.activeStateOf(groupId)?.context, groupId);
     const bytesBefore = bytes();
+    // A shard that is loading would apply the write later, when it no longer counts toward the excess.
+    if (bytesBefore === 0) return Promise.resolve([]);
     const written = groups.write<string[]>(
       groupId,
       ({ context }) => {
