@@ -75,6 +75,13 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
 - **New topics are replicated by default.** Unless \`default.replication.factor\` is set, a topic gets
   [one replica per broker, up to three](cluster-behavior.md#replication-factor-of-new-topics), and with three also the topic config
   \`min.insync.replicas=2\`. Kafka gives it one replica. DescribeConfigs still reports 1 as the default of the broker option.
+- **Records that have already expired when they arrive** are [kept for \`retention.ms\` from their arrival](cluster-behavior.md#retention-timestamps-and-clock-changes).
+  Kafka acknowledges them and deletes them at its next retention check.
+- **Committed offsets last as long as their topic,** unless you set \`offsets.retention.minutes\` or the broker
+  [runs short of memory](limits.md#stale-offsets). Kafka expires them after seven days, and DescribeConfigs still shows that default.
+- **\`max.compaction.lag.ms\` applies to idle partitions.** Kafka does not compact the active segment until another record arrives.
+- **If a log loses records that were durable,** its leader [skips their offsets](../runbooks/recovery.md#corrupt-or-missing-log-segments).
+  Kafka assigns those offsets to new records.
 - **Broker configuration:** Kafka stores unknown broker configs, but Sluice rejects them because it has no plugins that
   could use them. Changing \`listeners\` or \`listener.security.protocol.map\` requires a restart.
 - **64-bit values:** Timestamps and committed offsets above 2^53, such as nanosecond timestamps, keep their full precision
