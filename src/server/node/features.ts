@@ -5,7 +5,7 @@ import { sluiceDefineQueue } from '../../common/protocol/apis/sluice-define-queu
 import { sluiceMove } from '../../common/protocol/apis/sluice-move.ts';
 import { Balancer } from '../balancer/balancer.ts';
 import { localLoad } from '../balancer/local-load.ts';
-import { OffsetEviction } from '../broker/admission/offset-eviction.ts';
+import { OffsetEviction } from '../broker/admission/admission.ts';
 import type { RunningCoordinator } from '../broker/coordinators.ts';
 import type { Feature } from '../broker/features/feature.ts';
 import { ProblemMonitor } from '../broker/features/problem-monitor.ts';

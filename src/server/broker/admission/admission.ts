@@ -17,6 +17,8 @@ import type { BrokerServices } from '../services.ts';
 import { admitsMember, admitsOffsets, admitsToGroup, groupSizes, pendingOffsetBytes } from './group-memory.ts';
 import { producerSizes, transactionSizes } from './producer-memory.ts';
 
+export { OffsetEviction } from './offset-eviction.ts';
+
 type Check = (services: BrokerServices, request: never, clientId: string | null) => boolean;
 
 const CHECKS = new Map<number, Check>([

@@ -44,6 +44,8 @@ import { peerRoleOf } from './peer-role.ts';
 import { hasError, type RequestErrors } from './request-errors.ts';
 import type { ServingGate } from './serving-gate.ts';
 
+export { DecodedRequests } from './decoded-requests.ts';
+
 /** Forwards requests that only the active controller can handle. */
 export interface ControllerForwarder {
   readonly isActiveController: boolean;
