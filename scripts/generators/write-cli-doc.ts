@@ -152,8 +152,8 @@ Read-only commands show what your permissions allow. If an optional part is deni
 IDs is denied, the command shows the others, prints an error for the denied one, and exits with code 1.
 
 With \`--json\`, a command prints a single JSON value, unless its section says one object per line. The output type is documented
-under each command, and shared types are listed in [JSON types](#json-types). Future versions may add fields but will
-not remove any. Errors are written to standard error as JSON objects, one per line:
+under each command, and shared types are listed in [JSON types](#json-types). A release may add fields. If it removes or
+changes one, the [changelog](../../CHANGELOG.md) gives the upgrade step. Errors are written to standard error as JSON objects, one per line:
 
 \`\`\`json
 {"error": {"code": "UNKNOWN_TOPIC_OR_PARTITION", "message": "...", "retriable": false, "remedy": "..."}}
