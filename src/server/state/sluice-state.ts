@@ -35,6 +35,7 @@ export type StateRow = readonly [
     | 'e35df83c8'
     | 'b6e24e7b3'
     | '055e6e255'
+    | 'a16edcb4f'
     | 'next',
   copiedBy: CopiedBy,
   lost: Outcome,
