@@ -98,16 +98,12 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'AlterPartitionRequest.topics.partitions.successors: unknown to Kafka': 'a tagged field, which Kafka skips',
   'BrokerHeartbeatResponse.sessionTimeoutMs: unknown to Kafka': 'a tagged field, which Kafka skips',
   'BrokerHeartbeatRequest.replicationFactors: unknown to Kafka': 'a tagged field, which Kafka skips',
-  'DescribeConfigsRequest.knowsQueues: unknown to Kafka': 'only for brokers of Sluice',
   'FetchRequest.isPeek: unknown to Kafka': 'a tagged field, which other brokers skip',
   'OffsetFetchRequest.groups.includeTimes: unknown to Kafka': 'a tagged field, which other brokers skip',
   'OffsetFetchResponse.groups.topics.partitions.unchangedSince: unknown to Kafka': 'sent only for includeTimes',
-  'OffsetFetchResponse.groups.topics.partitions.restartedAt: unknown to Kafka': 'sent only for includeTimes',
   'OffsetFetchResponse.groups.topics.partitions.stalledSince: unknown to Kafka': 'sent only for includeTimes',
   'OffsetFetchResponse.groups.topics.partitions.isStale: unknown to Kafka': 'sent only for includeTimes',
   'OffsetFetchResponse.groups.topics.partitions.stops: unknown to Kafka': 'sent only for includeTimes',
-  'ListConfigResourcesRequest.clientMetrics: unknown to Kafka': 'a tagged field, which other brokers skip',
-  'ListConfigResourcesResponse.clients: unknown to Kafka': 'only for requests with the field above',
   'InitializeShareGroupStateRequest.topics.partitions.imported: unknown to Kafka':
     'a tagged field, which other brokers skip',
   'InitializeShareGroupStateResponse.results.partitions.isImported: unknown to Kafka':

@@ -8,7 +8,7 @@ import { listConfigResources as listApi } from '../../common/protocol/apis/list-
 import { metadata } from '../../common/protocol/apis/metadata.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { brokerError } from '../base/errors.ts';
-import { type BrokerConnection, isSluice } from '../cluster/broker-connection.ts';
+import type { BrokerConnection } from '../cluster/broker-connection.ts';
 import type { Cluster, Destination } from '../cluster/cluster.ts';
 import { type Outcome, throwIfNotController, toOutcome } from './outcome.ts';
 import type { CallSettings, ChangeSettings } from './topics.ts';
@@ -97,8 +97,7 @@ export async function describeConfigs(
         const connection = await connectionTo(cluster, destination);
         const includeDocumentation =
           settings.documentation === true && connection.versions.choose(describeApi) >= describeApi.since.documentation;
-        const request = { ...body, includeDocumentation, knowsQueues: isSluice(connection) };
-        return (await connection.request(describeApi, request)).results;
+        return (await connection.request(describeApi, { ...body, includeDocumentation })).results;
       });
     }),
   );

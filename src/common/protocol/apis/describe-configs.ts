@@ -1,5 +1,4 @@
 import { api, array, bool, type Decoded, type Encodable, int8, int16, int32, message, string } from '../schema.ts';
-import { SLUICE_TAG } from '../sluice-tag.ts';
 
 const request = message('DescribeConfigsRequest', '1-4', '4+', {
   resources: array('0+', {
@@ -9,8 +8,7 @@ const request = message('DescribeConfigsRequest', '1-4', '4+', {
   }),
   includeSynonyms: bool('1+', { default: false }),
   includeDocumentation: bool('3+', { default: false }),
-  /** Distinguishes this client from earlier releases that report the same software name and version. */
-  knowsQueues: bool('4+', { tag: SLUICE_TAG, default: false, ignorable: true }),
+  // SLUICE_TAG is retired here.
 });
 
 const response = message('DescribeConfigsResponse', '1-4', '4+', {

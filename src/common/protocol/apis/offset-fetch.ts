@@ -37,7 +37,7 @@ const request = message('OffsetFetchRequest', '1-10', '6+', {
       },
       { nullable: '8+' },
     ),
-    /** Sluice-specific: requests `unchangedSince`, `restartedAt`, `stalledSince` and `stops`. */
+    /** Sluice-specific: requests `unchangedSince`, `stalledSince` and `stops`. */
     includeTimes: bool('8+', { tag: SLUICE_TAG, default: false, ignorable: true }),
   }),
   requireStable: bool('7+', { default: false }),
@@ -69,8 +69,7 @@ const response = message('OffsetFetchResponse', '1-10', '6+', {
         errorCode: int16('8+'),
         /** When the group's committed offset last changed. */
         unchangedSince: int64('8+', { tag: SLUICE_TAG, default: -1, ignorable: true }),
-        /** The times of the unclean `stops`, for older clients. Older brokers send the times of all restarts. */
-        restartedAt: array('8+', int64('8+'), { tag: SLUICE_TAG + 1, ignorable: true }),
+        // SLUICE_TAG + 1 is retired here.
         /** Set if the last member committed nothing from this time until it left at its poll timeout or later. */
         stalledSince: int64('8+', { tag: SLUICE_TAG + 2, default: -1, ignorable: true }),
         /** The offset has been unused for so long that Kafka would have expired it. Monitoring ignores it. */

@@ -198,7 +198,7 @@ const OUTLINE = {
 };
 
 /** A client that sends its metrics to the broker (KIP-714). */
-export const MEASURED_CLIENT = {
+const MEASURED_CLIENT = {
   instanceId: string('0+'),
   clientId: string('0+'),
   address: string('0+'),

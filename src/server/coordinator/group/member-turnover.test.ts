@@ -54,7 +54,11 @@ test('the first and the latest stops of each kind are kept until the offset move
     await turnover.onDeparture(100 * run, departure(`m${run}`, { silentMs: run <= 10 ? 10 : 0 }));
   }
   assert.deepEqual(stopTimes(turnover), [100, 700, 800, 900, 1000, 1100, 1700, 1800, 1900, 2000]);
-  assert.deepEqual(turnover.describe(ORDERS, COMMITTED).restartedAt, [100, 700, 800, 900, 1000]);
+  const crashes = turnover.describe(ORDERS, COMMITTED).stops.filter(({ isClean }) => !isClean);
+  assert.deepEqual(
+    crashes.map(({ at }) => at),
+    [100, 700, 800, 900, 1000],
+  );
   assert.equal(stopTimes(turnover, { offset: 7, unchangedSince: 3000 }), undefined);
 });
 

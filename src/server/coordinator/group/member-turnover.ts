@@ -111,10 +111,9 @@ export class MemberTurnover {
       const endOffset = endOffsetAt(stop, partition, committed);
       return endOffset === undefined ? [] : [{ at: stop.at, isClean: stop.isClean, endOffset }];
     });
-    const restartedAt = stops.filter(({ isClean }) => !isClean).map(({ at }) => at);
     const stall = this.#stall;
     const hasStalled = stall !== undefined && stall.leftAt === stops.at(-1)?.at;
-    return { ...(stops.length > 0 && { stops, restartedAt }), ...(hasStalled && { stalledSince: stall.since }) };
+    return { ...(stops.length > 0 && { stops }), ...(hasStalled && { stalledSince: stall.since }) };
   }
 
   /** A client leaves, or stops its heartbeats, when the application stops polling, but few clients send that reason. */

@@ -37,8 +37,7 @@ export interface TimedOffset extends TopicPartition {
   readonly offset: Offset;
   /** When the committed offset last changed. Only Sluice brokers report this. */
   readonly unchangedSince?: Timestamp;
-  /** Like `stalledSince` and `stops`, this is described in the OffsetFetch schema. */
-  readonly restartedAt?: readonly Timestamp[];
+  /** `stalledSince` and `stops` are described in the OffsetFetch schema. */
   readonly stalledSince?: Timestamp;
   readonly stops?: readonly { readonly at: Timestamp; readonly endOffset: Offset; readonly isClean: boolean }[];
   /** Set if the offset has been unused for seven days. It must cause no finding or alert. */
@@ -191,7 +190,6 @@ async function readOffsets(connection: BrokerConnection, ids: readonly string[],
           partition: each.partitionIndex,
           offset: Number(each.committedOffset),
           unchangedSince: 'unchangedSince' in each && each.unchangedSince >= 0 ? each.unchangedSince : undefined,
-          ...('restartedAt' in each && each.restartedAt.length > 0 && { restartedAt: each.restartedAt }),
           ...('stalledSince' in each && each.stalledSince >= 0 && { stalledSince: each.stalledSince }),
           ...('isStale' in each && each.isStale && { isStale: true as const }),
           ...('stops' in each && each.stops.length > 0 && { stops: each.stops }),

@@ -25,15 +25,13 @@ interface Situation {
 }
 
 const MIN_STOPS = 3;
-/** Supervisors typically double their backoff, so a loop has ended only after a longer gap than that. */
-const MAX_BACKOFF_GROWTH = 3;
 /** Brokers cannot see whether an evicted consumer still hangs, or has been stopped since. */
 const MAX_EVICTION_AGE_MS = 3_600_000;
 
 export function memberFailureAt(committed: TimedOffset, situation: Situation): FailureEvidence | undefined {
   const { nowMs, stuckAfterMs, next: { offset, writtenAt } = { offset: committed.offset, writtenAt: 0 } } = situation;
   // If the lag was only a transaction marker, the member had nothing to fail on.
-  const stops = (committed.stops ?? stopsOfOldBroker(committed, situation)).filter((stop) => stop.endOffset > offset);
+  const stops = (committed.stops ?? []).filter((stop) => stop.endOffset > offset);
   const stoppedAt = stops.map(({ at }) => at);
   const crashes = stops.filter(({ isClean }) => !isClean);
   if (crashes.length >= MIN_STOPS) return { failure: 'crash-loop', since: stoppedAt[0]!, stoppedAt };
@@ -44,12 +42,4 @@ export function memberFailureAt(committed: TimedOffset, situation: Situation): F
     return { failure: isRecent ? 'evicted' : 'stopped', since: stalledSince, stoppedAt };
   }
   return stops.length >= MIN_STOPS ? { failure: 'stopped', since: stoppedAt[0]!, stoppedAt } : undefined;
-}
-
-/** Sluice 0.5.0 reports only restarts, without their cause or the lag. They count as crashes for as long as they continue. */
-function stopsOfOldBroker({ restartedAt = [] }: TimedOffset, { nowMs, stuckAfterMs, next }: Situation) {
-  const restarts = restartedAt.filter((at) => at > (next?.writtenAt ?? 0));
-  const backoffMs = Math.max(0, ...restarts.slice(1).map((at, index) => at - restarts[index]!));
-  const hasEnded = nowMs - (restarts.at(-1) ?? 0) > Math.max(stuckAfterMs, MAX_BACKOFF_GROWTH * backoffMs);
-  return restarts.map((at) => ({ at, endOffset: Infinity, isClean: hasEnded }));
 }

@@ -238,9 +238,7 @@ function partitionsWithLag(
 function absentMember({ members = [], offsets }: Pick<Group, 'members' | 'offsets'>) {
   const nameOf = ({ topic, partition }: TopicPartition) => partitionName(topic, partition);
   const assigned = new Set(members.flatMap(({ assignment }) => assignment.map(nameOf)));
-  const topics = new Set(
-    offsets.filter((each) => each.stops ?? each.restartedAt ?? each.stalledSince).map(({ topic }) => topic),
-  );
+  const topics = new Set(offsets.filter((each) => each.stops ?? each.stalledSince).map(({ topic }) => topic));
   return { id: NO_MEMBER, assignment: offsets.filter((each) => topics.has(each.topic) && !assigned.has(nameOf(each))) };
 }
 

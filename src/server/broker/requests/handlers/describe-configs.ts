@@ -19,8 +19,6 @@ import {
 import { topicNameProblem } from '../../../controller/topic-names.ts';
 import { BROKER_LOGGER } from '../../../metadata/config-resource.ts';
 import { configsOf, RESOURCE_TYPE } from '../../../metadata/image.ts';
-import { isClientBeforeQueues, withAssumedDelays } from '../../../state/earlier-releases/plain-queues.ts';
-import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import type { BrokerServices } from '../../services.ts';
 import { otherNodeProblem } from '../alter-log-levels.ts';
 import { handler } from '../handler.ts';
@@ -29,11 +27,9 @@ import { onConfigs } from '../required-permissions.ts';
 type Resource = DescribeConfigsRequest['resources'][number];
 type Result = DescribeConfigsResponse['results'][number];
 type Outcome = Omit<Result, 'resourceType' | 'resourceName'>;
-type Options = DescribeOptions & { readonly assumesDelays: boolean };
 
 export const handleDescribeConfigs = (services: BrokerServices) =>
-  handler(describeConfigs, [onConfigs(Operation.describeConfigs)], (request, context): DescribeConfigsResponse => {
-    const assumesDelays = isClientBeforeQueues(context.connection.state.get(CLIENT_SOFTWARE), request.knowsQueues);
+  handler(describeConfigs, [onConfigs(Operation.describeConfigs)], (request): DescribeConfigsResponse => {
     const { includeSynonyms, includeDocumentation } = request;
     const described = new Set<string>();
     return {
@@ -43,14 +39,18 @@ export const handleDescribeConfigs = (services: BrokerServices) =>
         const key = `${resourceType}/${resourceName}`;
         const outcome = described.has(key)
           ? invalid('the request contains this resource twice')
-          : describe(resource, { includeSynonyms, includeDocumentation, names, assumesDelays }, services);
+          : describe(resource, { includeSynonyms, includeDocumentation, names }, services);
         described.add(key);
         return { resourceType, resourceName, ...outcome };
       }),
     };
   });
 
-function describe({ resourceType, resourceName }: Resource, options: Options, services: BrokerServices): Outcome {
+function describe(
+  { resourceType, resourceName }: Resource,
+  options: DescribeOptions,
+  services: BrokerServices,
+): Outcome {
   const [image, config] = [services.quorum.image(), services.config()];
   const own = configsOf(image, resourceType, resourceName);
   switch (resourceType) {
@@ -60,8 +60,7 @@ function describe({ resourceType, resourceName }: Resource, options: Options, se
       const topic = image.topics.byName.get(resourceName);
       if (topic === undefined) return failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'the topic does not exist');
       const isUnreplicated = topic.partitions.every(({ replicas }) => replicas.length === 1);
-      const entries = describeTopicConfigs(config, own, { ...options, isUnreplicated });
-      return success(options.assumesDelays ? withAssumedDelays(entries, own) : entries);
+      return success(describeTopicConfigs(config, own, { ...options, isUnreplicated }));
     }
     case RESOURCE_TYPE.BROKER:
       // An empty name stands for the default configs of all brokers.

@@ -12,7 +12,6 @@ import { brokersOf } from '../../membership/cluster-view.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { onCluster } from '../required-permissions.ts';
-import { clientsWith } from './sluice-query.ts';
 
 const ANY_TYPE = [...Object.values(RESOURCE_TYPE), BROKER_LOGGER];
 
@@ -21,9 +20,6 @@ export const handleListConfigResources = (services: BrokerServices) =>
     listConfigResources,
     [onCluster(Operation.describeConfigs)],
     (request, context): ListConfigResourcesResponse => {
-      if (request.clientMetrics.length > 0) {
-        return { configResources: [], ...clientsWith(request.clientMetrics, services) };
-      }
       const supported: readonly number[] =
         context.header.apiVersion >= listConfigResources.since.anyType ? ANY_TYPE : [RESOURCE_TYPE.CLIENT_METRICS];
       const requested = request.resourceTypes.length === 0 ? supported : [...new Set(request.resourceTypes)];

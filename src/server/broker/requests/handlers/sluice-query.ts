@@ -145,7 +145,7 @@ async function outlinesOf(
   return { outlines: found.flatMap((each) => (typeof each === 'number' ? [] : (each.outline() ?? []))) };
 }
 
-export function clientsWith(
+function clientsWith(
   names: readonly string[],
   services: BrokerServices,
 ): Pick<SluiceQueryResponse, 'errorCode' | 'clients'> {
