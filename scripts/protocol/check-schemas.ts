@@ -110,6 +110,7 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
     'only for requests with the field above',
   'TransactionLogValue.positions: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ApiVersionsResponse.clusterId: unknown to Kafka': 'a tagged field, which Kafka skips',
+  'ApiVersionsResponse.maxRequestBytes: unknown to Kafka': 'a tagged field, only for Sluice clients',
   'TopicRecord.coordinatorEpochs: unknown to Kafka': 'a tagged field, which other nodes skip',
   'Produce: advertises 0-13, serves 3-13': 'librdkafka disables compression unless the range starts at 0',
 };

@@ -42,15 +42,19 @@ export class BrokerVersions {
   readonly ranges: ReadonlyMap<number, VersionRange>;
   readonly features: readonly FinalizedFeature[];
   readonly supportedFeatures: readonly SupportedFeature[];
+  /** The broker's request limit. Infinity if the broker does not announce it, as Apache Kafka does not. */
+  readonly maxRequestBytes: number;
 
   constructor(
     ranges: ReadonlyMap<number, VersionRange>,
     features: readonly FinalizedFeature[],
     supportedFeatures: readonly SupportedFeature[] = [],
+    maxRequestBytes = Infinity,
   ) {
     this.ranges = ranges;
     this.features = features;
     this.supportedFeatures = supportedFeatures;
+    this.maxRequestBytes = maxRequestBytes;
   }
 
   /**
@@ -85,5 +89,10 @@ export async function requestApiVersions(channel: Channel, version: number): Pro
     from,
     to,
   }));
-  return new BrokerVersions(ranges, features, supported);
+  return new BrokerVersions(
+    ranges,
+    features,
+    supported,
+    response.maxRequestBytes > 0 ? response.maxRequestBytes : Infinity,
+  );
 }

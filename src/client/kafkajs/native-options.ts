@@ -89,6 +89,7 @@ export function producerOptions(
     deliveryTimeoutMs: NO_TIMEOUT_MS,
     retries: resolveRetry(config.retry).retries,
     leaderRetries,
+    ignoresRequestLimit: true,
     // `createPartitioner` has already chosen the partition of every record.
     partitioner: undefined,
     createTopics: isOn(config.allowAutoTopicCreation),

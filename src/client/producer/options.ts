@@ -62,6 +62,8 @@ export interface InternalProducerOptions extends ProducerOptions {
   readonly isIdempotenceOptional?: boolean;
   /** How often to look for a partition's leader again. Default: no limit within `deliveryTimeoutMs`. */
   readonly leaderRetries?: number;
+  /** Send a batch even if it exceeds the broker's request limit, so that it fails with a connection error. */
+  readonly ignoresRequestLimit?: boolean;
 }
 
 export interface ResolvedProducerOptions {
@@ -70,6 +72,7 @@ export interface ResolvedProducerOptions {
   idempotent: boolean;
   readonly isIdempotenceOptional: boolean;
   readonly leaderRetries: number;
+  readonly ignoresRequestLimit: boolean;
   readonly codec: number;
   readonly compressionLevel: number | undefined;
   readonly lingerMs: number;
@@ -104,7 +107,12 @@ export function allowRecordsUpTo(maxRequestBytes: number): { readonly maxRequest
 
 /** Throws a SluiceError INVALID_OPTION. */
 export function resolveProducerOptions(options: InternalProducerOptions): ResolvedProducerOptions {
-  const { isIdempotenceOptional = false, leaderRetries = Infinity, ...publicOptions } = options;
+  const {
+    isIdempotenceOptional = false,
+    leaderRetries = Infinity,
+    ignoresRequestLimit = false,
+    ...publicOptions
+  } = options;
   checkOptions(
     publicOptions,
     {
@@ -145,6 +153,7 @@ export function resolveProducerOptions(options: InternalProducerOptions): Resolv
     idempotent,
     isIdempotenceOptional,
     leaderRetries,
+    ignoresRequestLimit,
     codec: CODECS[options.compression ?? 'none'],
     compressionLevel: options.compressionLevel,
     lingerMs: options.lingerMs ?? 5,

@@ -70,6 +70,36 @@ export function checkRecordSize(bytes: number, maxRequestBytes: number): void {
   throw new SluiceError('RECORD_TOO_LARGE', message, { remedy: 'Send smaller records, or raise maxRequestBytes.' });
 }
 
+export interface OutgoingBatch {
+  readonly topic: string;
+  readonly count: number;
+  /** The size after compression. */
+  readonly bytes: number;
+  readonly clientId: string | null | undefined;
+  readonly transactionalId?: string | undefined;
+}
+
+/** Upper bound of the size of a request for one partition, without its batch and its names. */
+const FIXED_REQUEST_BYTES = 64;
+
+/**
+ * Returns MESSAGE_TOO_LARGE if a request with only this batch would exceed the limit that the broker has announced. The broker would
+ * close the connection, which looks like a network failure and would be retried.
+ */
+export function errorIfOversized(batch: OutgoingBatch, limitBytes: number): SluiceError | undefined {
+  const { topic, count, bytes, clientId, transactionalId } = batch;
+  const nameBytes = topic.length + Buffer.byteLength(clientId ?? '') + Buffer.byteLength(transactionalId ?? '');
+  if (FIXED_REQUEST_BYTES + nameBytes + bytes <= limitBytes) return undefined;
+  const what = count === 1 ? 'a record' : `a batch of ${count} records`;
+  return new SluiceError(
+    'MESSAGE_TOO_LARGE',
+    `${what} for topic ${topic} is too large: its ${bytes} bytes do not fit into the broker's request limit of ${limitBytes} bytes`,
+    {
+      remedy: "Send smaller records, or raise the broker's socket.request.max.bytes and the topic's max.message.bytes.",
+    },
+  );
+}
+
 /** A copy for a record that has to wait, because the caller may reuse its buffers. Invalid parts are left to `recordBytes`. */
 export function copyRecord(record: ProducerRecord): ProducerRecord {
   return {

@@ -7,7 +7,7 @@
  * been written until the broker has said whether they were, and continues with the next epoch of its producer id (KIP-360).
  */
 
-import type { Timer } from '../../common/base/clock.ts';
+import { queueMicrotask, type Timer } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { backoffMs } from '../../common/base/scheduling/waiting.ts';
 import type { BrokerId } from '../../common/base/units.ts';
@@ -45,6 +45,7 @@ import {
 } from './produce-request.ts';
 import { clusterChanged, ProducerEpoch } from './producer-epoch.ts';
 import { hasSubscribers, publish, publishAcknowledged } from './producer-events.ts';
+import { errorIfOversized } from './producer-record.ts';
 import { newSenderCounters } from './sender-counters.ts';
 
 /** The open transaction of a transactional producer. */
@@ -288,6 +289,7 @@ export class Sender {
 
   /** Sends requests to one broker until no batch is left or `maxInFlight` is reached. */
   #sendTo(broker: BrokerState, ready: readonly ReadyQueue[], hasIdentity: boolean): void {
+    const sharedBytes = Math.min(this.#options.sharedRequestBytes, this.#requestLimitOf(broker.connection!));
     let left = ready;
     while (left.length > 0 && this.#canSendTo(broker)) {
       const entries: ProduceEntry[] = [];
@@ -296,7 +298,7 @@ export class Sender {
       for (const each of left) {
         const { queue } = each;
         queue.separateUnits(this.#format);
-        if (entries.length > 0 && bytes + queue.waiting[0]!.bytes > this.#options.sharedRequestBytes) {
+        if (entries.length > 0 && bytes + queue.waiting[0]!.bytes > sharedBytes) {
           postponed.push(each);
           continue;
         }
@@ -378,6 +380,7 @@ export class Sender {
 
   /** Sends without an `await` in between, so that requests leave in the order of their sequence numbers. */
   #sendRequest(broker: BrokerState, connection: BrokerConnection, entries: readonly ProduceEntry[]): void {
+    if (entries.length === 1 && this.#rejectsOversized(broker, connection, entries[0]!)) return;
     const body = produceBody(entries, this.#options);
     const atMostVersion = Math.min(maxProduceVersion(entries), this.#transaction?.atMostProduceVersion ?? Infinity);
     const options = { atMostVersion };
@@ -415,6 +418,29 @@ export class Sender {
         this.wakeUp();
       },
     );
+  }
+
+  #requestLimitOf(connection: BrokerConnection): number {
+    return this.#options.ignoresRequestLimit ? Infinity : connection.versions.maxRequestBytes;
+  }
+
+  /** Handles a batch above the broker's request limit as if the broker had returned MESSAGE_TOO_LARGE. */
+  #rejectsOversized(broker: BrokerState, connection: BrokerConnection, entry: ProduceEntry): boolean {
+    const { queue, batch, bytes } = entry;
+    const { clientId } = this.#cluster.options.connection;
+    const { transactionalId } = this.#options;
+    const outgoing = { topic: queue.topic, count: batch.count, bytes: bytes.length, clientId, transactionalId };
+    const error = errorIfOversized(outgoing, this.#requestLimitOf(connection));
+    if (error === undefined) return false;
+    broker.requests++;
+    // A failure can empty other queues, which the current pass still takes for ready.
+    queueMicrotask(() => {
+      broker.requests--;
+      if (batch.outcome === undefined && batch.isWorthSplitting) this.#split(entry, error);
+      else this.#failBatch(entry, error);
+      this.wakeUp();
+    });
+    return true;
   }
 
   /** There is no response, so the broker may have written the batches. */

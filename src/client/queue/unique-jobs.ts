@@ -19,7 +19,13 @@ import { Contact } from '../base/contact.ts';
 import { asSluiceError, clientClosed, invalidOption, mayRetry } from '../base/errors.ts';
 import type { ResolvedProducerOptions } from '../producer/options.ts';
 import type { DeliveryCallback, Receipt } from '../producer/producer-core.ts';
-import { checkRecordSize, type ProducerRecord, recordBytes, toNewRecord } from '../producer/producer-record.ts';
+import {
+  checkRecordSize,
+  errorIfOversized,
+  type ProducerRecord,
+  recordBytes,
+  toNewRecord,
+} from '../producer/producer-record.ts';
 import { SendBuffer } from '../producer/send-buffer.ts';
 import { notAcknowledged } from '../producer/sender.ts';
 import type { QueueLeaders } from './queue-leaders.ts';
@@ -225,6 +231,10 @@ export class UniqueJobs {
   ): Promise<SluiceAddJobsResponse['jobs']> {
     const { cluster, topic } = this.#leaders;
     const connection = this.#leaders.knownConnection(partition) ?? (await this.#leaders.connection(partition));
+    const { clientId } = cluster.options.connection;
+    const outgoing = records && { topic, count: jobs.length, bytes: records.length, clientId };
+    const tooLarge = outgoing && errorIfOversized(outgoing, connection.versions.maxRequestBytes);
+    if (tooLarge) throw tooLarge;
     const nowMs = cluster.dependencies.clock.monotonicMs();
     const sentMs = jobs.reduce((first, job) => Math.min(first, job.sentMs ?? Infinity), Infinity);
     const retryAgeMs = sentMs === Infinity ? 0 : Math.ceil(nowMs - sentMs) + 1;

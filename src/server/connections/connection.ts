@@ -49,6 +49,8 @@ export interface Connection {
   readonly localPort: number;
   /** Name of the listener, e.g. `PLAINTEXT`. */
   readonly listenerName: string;
+  /** The size limit of a request after authentication. Absent on connections without a socket. */
+  readonly maxRequestBytes?: number;
   /** Values that other modules store for the lifetime of the connection, such as the principal. */
   readonly state: SessionSlots;
   /** Set after authentication. Before, requests must be small, are served one at a time, and must arrive soon. */
@@ -251,6 +253,10 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
         else this.#fail(`cannot read a response: ${messageOf(error)}`);
       },
     });
+  }
+
+  get maxRequestBytes(): number {
+    return this.#limits.maxFrameBytes;
   }
 
   get tcpDescriptor(): number {

@@ -137,3 +137,45 @@ test('after a write without a callback has failed, the next one throws once and 
     ['sent', 'with a callback', 'after the error', 'after the flush'],
   );
 });
+
+const TOO_LARGE = { code: 'MESSAGE_TOO_LARGE', message: /its 300\d{3} bytes .* request limit of 200000 bytes/ };
+
+for (const acks of ['all', 1, 0] as const) {
+  test(`a record above the request limit fails with its size, and the others are written (acks ${acks})`, async () => {
+    const topic = `limit-${acks}`;
+    await using producer = client.producer({ acks });
+    const send = (bytes: number) => producer.send({ topic, value: Buffer.alloc(bytes) });
+    await Promise.all([send(1), assert.rejects(send(300_000), TOO_LARGE), send(2), send(REQUEST_LIMIT_BYTES - 200)]);
+    await until(async () => (await stored(topic)).length === 3);
+    assert.deepEqual(
+      (await stored(topic)).map(({ value }) => value!.length),
+      [1, 2, REQUEST_LIMIT_BYTES - 200],
+    );
+  });
+}
+
+test('batches and requests are split to fit the request limit, which applies after compression', async () => {
+  const [topic, partitions] = ['split', [0, 1, 2]];
+  await client.admin().createTopic({ name: topic, partitions: partitions.length });
+  await using producer = client.producer({ batchBytes: 500_000, compression: 'gzip' });
+  const records = Array.from({ length: 90 }, (_, at) => ({ topic, partition: at % 3, value: randomBytes(10_000) }));
+  await producer.sendAll(records);
+  await producer.send({ topic, partition: 2, value: Buffer.alloc(300_000) });
+  const values = (await stored(topic, partitions)).filter(({ partition }) => partition === 0).map(({ value }) => value);
+  assert.deepEqual(
+    values,
+    records.filter(({ partition }) => partition === 0).map(({ value }) => value),
+  );
+});
+
+test('a record above the request limit aborts its transaction, and fails its job', async () => {
+  const value = Buffer.alloc(300_000);
+  await using producer = client.producer({ transactionalId: 'limit' });
+  const send = (value: Buffer) =>
+    producer.transaction((transaction) => transaction.send({ topic: 'in-transaction', value }));
+  await assert.rejects(send(value), { ...TOO_LARGE, code: 'TRANSACTION_ABORTED' });
+  await send(Buffer.of(1));
+  await using queue = client.queue('large-jobs', { value: buffer });
+  for (const id of [undefined, 'large']) await assert.rejects(queue.add(value, { id }), TOO_LARGE);
+  await queue.add(Buffer.of(1), { id: 'small' });
+});

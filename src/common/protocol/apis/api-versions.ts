@@ -38,6 +38,8 @@ const response = message('ApiVersionsResponse', '0-5', '3+', {
   zkMigrationReady: bool('3+', { tag: 3, default: false, ignorable: true }),
   /** Only in responses to other nodes. Empty while the node does not belong to a cluster. */
   clusterId: string('3+', { nullable: '3+', tag: SLUICE_TAG, default: null, ignorable: true }),
+  /** Only in responses to Sluice clients. The broker closes the connection after a larger request, without saying why. */
+  maxRequestBytes: int32('3+', { tag: SLUICE_TAG + 1, default: -1, ignorable: true }),
 });
 
 const since = {

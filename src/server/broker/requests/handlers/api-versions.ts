@@ -41,6 +41,7 @@ export const handleApiVersions = (
         apiKeys: supportedApis(context.connection.listenerName, kindOf(name)),
         supportedFeatures: featuresFor(services, context.header.apiVersion),
         ...(kindOf(name) === 'node' && { clusterId: image.clusterId }),
+        ...(kindOf(name) === 'client' && { maxRequestBytes: context.connection.maxRequestBytes }),
         finalizedFeaturesEpoch: image.offset,
         finalizedFeatures: finalizedFeatures(services).map(([name, level]) => ({
           name,
