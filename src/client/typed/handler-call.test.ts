@@ -457,6 +457,24 @@ test('a filter that follows each abort with another transaction runs out of retr
   assert.deepEqual(result(), ['a', '!', 3]);
 });
 
+test('the loop says why a caught abort does not skip a record that follows an uncommitted one', async (context) => {
+  const { consumer, producer, invoice, run, result } = setUp(context, ['axxb'], { offsets: 'last' });
+  const check = (value) => value === 'x' && fail();
+  await assert.rejects(
+    run((record) => invoice(record, check).catch(() => undefined)),
+    { code: 'TRANSACTION_ABORTED', message: /caught the abort.*offset 2.*no price/, remedy: /inside the transaction/ },
+  );
+  assert.deepEqual(result(), ['a', '', 1]);
+
+  await run(({ value }) =>
+    producer.transaction(async (transaction) => {
+      if (value !== 'x') await transaction.send({ topic: 'invoices', value });
+      await transaction.commitOffsets(consumer);
+    }),
+  );
+  assert.deepEqual(result(), ['ab', '', 4]);
+});
+
 test('a filter survives more than 100 records in a row that fail before their transaction', async (context) => {
   const { invoice, run, result } = setUp(context, [`a-${'x'.repeat(110)}b`]);
   await run((record) => record.value === '-' || (record.value === 'x' ? fail() : invoice(record)), STRICT);

@@ -171,7 +171,9 @@ export class TaskProcessor<Input> {
       }
       case 'stop':
         call?.rewindIfAborted();
-        throw error;
+        throw call?.status === 'returned' && kind !== 'fatal' && failed.culprit === 'input'
+          ? caughtButNotSkipped(handled, error)
+          : error;
     }
   }
 
@@ -284,6 +286,14 @@ export class TaskProcessor<Input> {
 function failedAfterCommit({ name }: HandledRecord, cause: unknown, outcome: string): SluiceError {
   const message = `the handler failed after its transaction had committed ${name}. It is not retried, and ${outcome}. Move this work before the transaction, or catch its errors: ${describeError(cause)}`;
   return new SluiceError('FAILED_AFTER_COMMIT', message, { cause });
+}
+
+/** The handler's own error would not explain why the loop ends although the handler has caught it. */
+function caughtButNotSkipped({ name }: HandledRecord, cause: unknown): SluiceError {
+  const message = `the handler caught the abort of its transaction for ${name}, but that cannot skip it while the records of earlier calls are uncommitted, because they may have been buffered for that transaction: ${describeError(cause)}`;
+  const remedy =
+    'To skip a record, catch its error inside the transaction and call commitOffsets, or set a deadLetterTopic.';
+  return new SluiceError('TRANSACTION_ABORTED', message, { cause, remedy });
 }
 
 function isProducerMisuse(error: unknown): boolean {
