@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { FileHandle, FileSystem } from '../../../src/common/base/files/file-system.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { deleteTopics } from '../../../src/common/protocol/apis/delete-topics.ts';
 import { fetch } from '../../../src/common/protocol/apis/fetch.ts';
 import { produce } from '../../../src/common/protocol/apis/produce.ts';
@@ -141,23 +142,22 @@ test('a topic that is deleted and recreated under load has no records from the o
   const writers = Array.from({ length: 3 }, () => broker.connect());
   let id = await makeTopic(connection, 'reborn');
   let done = false;
-  const write = async (writer: TestConnection): Promise<number> => {
-    let acknowledged = 0;
+  const acknowledged = new Set<string>();
+  const write = async (writer: TestConnection): Promise<void> => {
     while (!done) {
       const target = id;
       const { errorCode } = await produceTo(writer, { topicId: target }, batchOf([target, target]));
-      if (errorCode === 0) acknowledged++;
+      if (errorCode === 0) acknowledged.add(target);
       else
         assert.ok(
           [ErrorCode.UNKNOWN_TOPIC_ID, ErrorCode.NOT_LEADER_OR_FOLLOWER].includes(errorCode as 100 | 6),
           `${errorCode}`,
         );
     }
-    return acknowledged;
   };
   const writing = writers.map(write);
   for (let round = 0; round < rounds; round++) {
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => acknowledged.has(id), 'an acknowledged write to the current topic');
     const old = id;
     await connection.request(deleteTopics, 6, { topics: [{ name: 'reborn' }], timeoutMs: 30_000 });
     id = await makeTopic(connection, 'reborn');
@@ -168,8 +168,7 @@ test('a topic that is deleted and recreated under load has no records from the o
     assert.equal(values.size, 0, `records for ${[...values]} are in ${id}`);
   }
   done = true;
-  const acknowledged = (await Promise.all(writing)).reduce((sum, count) => sum + count, 0);
-  assert.ok(acknowledged > rounds, `only ${acknowledged} batches were acknowledged, so there was no load`);
+  await Promise.all(writing);
   for (const writer of writers) writer.close();
 });
 

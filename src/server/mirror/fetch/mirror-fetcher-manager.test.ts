@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { systemClock } from '../../../common/base/clock.ts';
 import { silentLogger } from '../../../common/base/logging/logger.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { baseOffset } from '../../../common/records/batch.ts';
@@ -8,7 +9,7 @@ import type { MirroredTopic } from '../../config/mirrors.ts';
 import { Partition } from '../../replication/partition.ts';
 import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import type { LogConfig, QueueConfig } from '../../storage/base/log-config.ts';
-import { buildRecords, newLog, withDirectory } from '../../storage/log/log.test-support.ts';
+import { buildRecords, newLog, testDependencies, withDirectory } from '../../storage/log/log.test-support.ts';
 import type { MirrorContext, PartitionReport, TopicChange } from '../parts.ts';
 import { FakeSource } from './fake-source.test-support.ts';
 import { readLocal, sealAgain } from './local-log.ts';
@@ -33,7 +34,9 @@ class Site {
   fetcherManager: MirrorFetcherManager | undefined;
 
   constructor(directory: string) {
-    const log = newLog(directory, { policy: { mirrorId: 'id' } });
+    // The log does real I/O, so only its date is simulated.
+    const clock = { ...systemClock, wallMs: () => this.clock.wallMs() };
+    const log = newLog(directory, { policy: { mirrorId: 'id' } }, testDependencies({ clock }));
     const state = { leader: 1, leaderEpoch: 0, partitionEpoch: 0, replicas: [1], inSyncReplicas: [1] };
     this.partition = new Partition({ topicId: 'local', log, brokerId: 1, state, minInSyncReplicas: 1 }, SOLE_REPLICA);
   }

@@ -45,7 +45,7 @@ test('only the JSON output lists the resets, and nothing suggests deleting a par
     commands,
     abandoned(30).map(({ group }) => reset(group.id)),
   );
-  assert.match(remedy, /nobody needs.* sluice groups delete\.$/);
+  assert.match(remedy, /nobody needs.* sluice groups delete\. /);
   assert.doesNotMatch(remedy, /old-/);
   assert.equal(details, undefined);
 });
