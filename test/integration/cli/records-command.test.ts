@@ -334,6 +334,8 @@ describe('sluice produce', () => {
     for (const [args, input, message] of [
       [['-f', 'json'], '{"key":1}\n', /not an object with a "value"/],
       [['-K', ':'], 'none\n', /a line has no key separator ":": none/],
+      [['-K', '::'], 'k\0:\0:\0v\0\n\0', /NUL bytes.*--encoding utf-16le/s],
+      [['-f', '%p %v\\n'], '0\0 \0v\0\n\0', /NUL bytes.*--encoding utf-16le/s],
       [['-p', '9'], 'x\n', /orders-9/],
     ] as const) {
       const { code, stderr } = await sluice.run(['produce', 'orders', ...args], { input });

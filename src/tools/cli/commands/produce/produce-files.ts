@@ -430,7 +430,10 @@ function recordReader(
       record = parser.parse(piece);
     } catch (error) {
       if (isBlank(piece)) return undefined;
-      throw error;
+      if (!piece.includes(0) || options.encoding !== undefined || options.format === 'json') throw error;
+      const remedy =
+        'If the input is UTF-16 without a byte-order mark, add --encoding utf-16le or --encoding utf-16be.';
+      throw withMessage(error, `${messageOf(error)} (it contains NUL bytes)`, remedy);
     }
     if (typeof record.timestamp === 'number') warnAboutSeconds(record.timestamp);
     return finish(record);
