@@ -318,7 +318,9 @@ export class Producer<K, V> implements AsyncDisposable {
    * Rejects with the error thrown by `run`, TRANSACTION_ABORTED (check `retriable` to see whether a retry may succeed),
    * PRODUCER_FENCED (another producer has the same ID) or TRANSACTION_OUTCOME_UNKNOWN.
    */
-  async transaction<T>(run: (transaction: Transaction<K, V>) => Promise<T> | T): Promise<T> {
+  transaction<T>(run: (transaction: Transaction<K, V>) => Promise<T> | T): Promise<T>;
+  async transaction<T>(run: (transaction: Transaction<K, V>) => Promise<T> | T, unsupported?: unknown): Promise<T> {
+    rejectDryRun('transaction', unsupported);
     checked('run', run, aFunction);
     const handler = callingHandler();
     const work = (): Promise<T> | T => run(this.#openTransaction(handler));
@@ -335,10 +337,16 @@ export class Producer<K, V> implements AsyncDisposable {
    * Rejects with the error thrown by `handle`, with PRODUCER_FENCED, or if transactions keep failing. Calling `process`
    * again resumes from the failed batch.
    */
+  process<InputKey, InputValue>(
+    consumer: Consumer<InputKey, InputValue>,
+    handle: (batch: ReceivedBatch<InputKey, InputValue>, transaction: Transaction<K, V>) => unknown,
+  ): Promise<void>;
   async process<InputKey, InputValue>(
     consumer: Consumer<InputKey, InputValue>,
     handle: (batch: ReceivedBatch<InputKey, InputValue>, transaction: Transaction<K, V>) => unknown,
+    unsupported?: unknown,
   ): Promise<void> {
+    rejectDryRun('process', unsupported);
     checked('handle', handle, aFunction);
     await readProcessWrite(this.#cluster, {
       transactions: this.#producer.transactions,

@@ -93,6 +93,10 @@ test('a dry run changes nothing, wherever it is requested', async () => {
   const point = { topic: 'kept', partition: 0, offset: 0 };
   await assert.rejects(consumer.commit([point], { dryRun: true }), rejected);
   await assert.rejects(consumer.commit([{ ...point, dryRun: true }]), rejected);
+  const transactional = client.producer({ transactionalId: 'dry' });
+  const sendNew = (transaction) => transaction.send({ topic: 'new', value: 'a' });
+  await assert.rejects(transactional.transaction(sendNew, { dryRun: true }), rejected);
+  await assert.rejects(transactional.process(consumer, assert.fail, { dryRun: true }), { message: /support dryRun/ });
   for (const method of ['pause', 'resume'])
     await assert.rejects(client.queue('new')[method]({ dryRun: true }), rejected);
   await assert.rejects(client.producer().send({ topic: 'new', value: 'a' }, { dryRun: true }), rejected);
