@@ -11,6 +11,10 @@ test('hides the user info and query of URLs, and keeps the text around them', ()
     ['https://a:8443/b?mail=ann@c&x=Kx81 failed', 'https://[hidden] failed'],
     ['https://ann:Kx81?Kx81@a/b?x=Kx81', 'https://[hidden]'],
     ['https://a/b#access_token=Kx81', 'https://a/b#[hidden]'],
+    ["GET 'https://a/b?name='ann'&x=Kx81' failed", "GET 'https://a/b?[hidden]' failed"],
+    ['https://a/b?q=red lamp&api_key=Kx81 failed', 'https://a/b?[hidden] lamp&api_key=[hidden] failed'],
+    ['https://a/b?q={"c":"d","e":1}&sig=Kx81', 'https://a/b?[hidden]"c":"d","e":1}&sig=[hidden]'],
+    ['{"url":"https://ann:K"x,81@a","to":"b@c"}', '{"url":"https://[hidden]@a","to":"b@c"}'],
   ] as const;
   for (const [text, expected] of cases) {
     assert.equal(hideSecrets(text), expected);
@@ -18,6 +22,13 @@ test('hides the user info and query of URLs, and keeps the text around them', ()
   }
   for (const text of ['at f (file:///a/@b/c.js?v=1:2:3)', 'is ann@a there? See https://a/b#c', 'SSL://a:1,SSL://b:2'])
     assert.equal(hideSecrets(text), text);
+});
+
+test('keeps the JSON fields between a URL and an email address', () => {
+  const body = (url: string) => JSON.stringify({ link: { url }, code: 'NO_STOCK', user: 'ann@shop.example' });
+  for (const url of ['https://shop.example', 'http://stock:8080/errors'])
+    for (const text of [body(url), JSON.stringify(body(url))]) assert.equal(hideSecrets(text), text);
+  assert.equal(hideSecrets(body('https://a/b?x=Kx81')), body('https://a/b?[hidden]'));
 });
 
 test('hides a secret that a server echoes whole, in part or escaped', () => {

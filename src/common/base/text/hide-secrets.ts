@@ -1,13 +1,16 @@
 /** Removes secrets from text that Sluice did not write, before it goes into a log, an error or a health check. */
-import { HIDDEN, hideUrlCredentials } from './url-credentials.ts';
+import { HIDDEN, hideSecretParameters, hideUrlCredentials } from './url-credentials.ts';
 
 /** A server may echo a secret in part, or escape some of its characters, so this much of it is enough for a match. */
 const MIN_MATCH_CHARS = 8;
-/** The stack frames of ES modules are file URLs, which have no secrets. */
-const URL_REST = /(?<!file):\/\/\S+/g;
-/** Stops at the quote that ends a URL in JSON. */
-const QUERY = /(\?|#(?=\w+=))[^"'<>]+/g;
-const CLOSING_PUNCTUATION = /[).,;:]{0,3}$/;
+/**
+ * The stack frames of ES modules are file URLs, which have no secrets. In JSON without spaces a URL ends where the next
+ * string begins, or an email address in a later field would look like the end of a password.
+ */
+const URL_REST = /(?<!file):\/\/\S+?(?=\s|$|\\?"[}\]]{0,4},\{?\\?")/g;
+/** Stops where a URL ends in JSON or HTML. A query can contain single quotes, as OData filters do. */
+const QUERY = /(\?|#(?=\w+=))[^"<>]+/g;
+const CLOSING_PUNCTUATION = /[').,;:]{0,3}$/;
 
 /**
  * Hides the user info and query of each URL, and each word that has a part of one of the `sent` secrets. Pass the
@@ -15,7 +18,9 @@ const CLOSING_PUNCTUATION = /[).,;:]{0,3}$/;
  */
 export function hideSecrets(text: string, sent: readonly (string | undefined)[] = []): string {
   const secrets = sent.filter((secret): secret is string => Boolean(secret));
-  return (secrets.length === 0 ? text : hideWords(text, secrets)).replace(URL_REST, hideInUrl);
+  const shown = secrets.length === 0 ? text : hideWords(text, secrets);
+  // A query with an unescaped space or quote continues after the apparent end of its URL.
+  return shown.includes('://') ? shown.replace(URL_REST, hideInUrl).replace(/&\S+/g, hideSecretParameters) : shown;
 }
 
 function hideInUrl(rest: string): string {

@@ -18,7 +18,12 @@ export function hasUrlCredentials(text: string): boolean {
 
 /** Redacts the credentials of any URLs in a message. */
 export function hideUrlCredentials(text: string): string {
-  return text.includes('://') ? text.replace(USER, `://${HIDDEN}@`).replace(PARAMETER, `$1${HIDDEN}`) : text;
+  return text.includes('://') ? hideSecretParameters(text.replace(USER, `://${HIDDEN}@`)) : text;
+}
+
+/** Redacts the values of query parameters with names such as `api_key`. */
+export function hideSecretParameters(text: string): string {
+  return text.replace(PARAMETER, `$1${HIDDEN}`);
 }
 
 /** Formats a URL without its credentials or query. A string need not be a valid URL. */
