@@ -181,7 +181,7 @@ export async function restoreStrays(
   );
   for (const log of restorations.flatMap(({ displaced }) => displaced).filter(({ isBlank }) => !isBlank)) {
     const entry = { ...log, offset: liveStartOffset(log, fileSystem) };
-    fileSystem.replaceFile(`${log.directory}/${log.name}/${START_OFFSET_FILE}`, encodeOffsets([entry]));
+    writeCheckpoint(`${log.directory}/${log.name}/${START_OFFSET_FILE}`, [entry], fileSystem);
   }
   for (const directory of touched) forgetPartitions(directory, names, fileSystem);
   for (const restoration of restorations) await restore(restoration, dependencies);
@@ -207,7 +207,7 @@ function forgetPartitions(directory: string, names: ReadonlySet<string>, fileSys
     const path = `${directory}/${file}`;
     const entries = readCheckpoint(path, fileSystem);
     const kept = entries.filter(({ topic, partition }) => !names.has(partitionName(topic, partition)));
-    if (kept.length < entries.length) fileSystem.replaceFile(path, encodeOffsets(kept));
+    if (kept.length < entries.length) writeCheckpoint(path, kept, fileSystem);
   }
 }
 
@@ -219,6 +219,11 @@ function readCheckpoint(path: string, fileSystem: FileSystem): ReturnType<typeof
     if (!(error instanceof SluiceError) || error.code !== 'CORRUPT_CHECKPOINT') throw error;
     return [];
   }
+}
+
+/** The node must be able to read it even after a repair with sudo. The log directory keeps other accounts out. */
+function writeCheckpoint(path: string, entries: Parameters<typeof encodeOffsets>[0], fileSystem: FileSystem): void {
+  fileSystem.replaceFile(path, encodeOffsets(entries), 0o644);
 }
 
 async function restore(
@@ -241,7 +246,7 @@ async function restore(
     // Without the start offset, deleted records would reappear and tiered records would not.
     const checkpoint = `${directory}/${START_OFFSET_FILE}`;
     const entries = [...readCheckpoint(checkpoint, fileSystem), { ...target, offset: start.offset }];
-    fileSystem.replaceFile(checkpoint, encodeOffsets(entries));
+    writeCheckpoint(checkpoint, entries, fileSystem);
   }
   fileSystem.rename(source, path);
   fileSystem.syncDirectory(directory);

@@ -1,7 +1,7 @@
 /** Follows "Stray logs" in docs/runbooks/recovery.md on directories that release 78167f8 has damaged. */
 
 import assert from 'node:assert/strict';
-import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { blocksOf } from '../../harness/manual/blocks.ts';
@@ -67,6 +67,18 @@ for (const [title, damage, order, metadata] of CASES) {
     assert.doesNotMatch((await sluice.run(doctor)).stdout, /stray/);
   });
 }
+
+test('a node can read the checkpoints that a repair by another account has rewritten', async (context) => {
+  const { nodes, path } = await damagedNode(context, 'healthy');
+  const directory = ['d1', 'd2'].find((name) => readdirSync(path(name)).includes('orders-0'))!;
+  renameSync(path(directory, 'orders-0'), path(directory, `orders-0.${'0'.repeat(32)}-stray`));
+  const checkpoint = path(directory, 'recovery-point-offset-checkpoint');
+  writeFileSync(checkpoint, '0\n1\norders 0 2\n');
+  writeFileSync(path('readable'), '', { mode: 0o644 });
+  await nodes.follow(1, RESTORE);
+  assert.doesNotMatch(readFileSync(checkpoint, 'utf8'), /orders/);
+  assert.equal(statSync(checkpoint).mode, statSync(path('readable')).mode);
+});
 
 test('the metadata of a healthy node moves to a new metadata.log.dir', async (context) => {
   const { nodes } = await damagedNode(context, 'healthy', ['d1', 'd2'], 'new');
