@@ -125,6 +125,7 @@ export class Sender {
   readonly #refreshing = new Set<string>();
   /** Undefined between transactions, and for producers without them. */
   #transaction: OpenTransaction | undefined;
+  #transactionFailure: SluiceError | undefined;
   /** Earliest time at which a batch can exceed its delivery timeout. */
   #expiryMs = Infinity;
   #isScheduled = false;
@@ -192,6 +193,13 @@ export class Sender {
   /** Sends further records in this transaction. No batch may be pending. */
   beginTransaction(transaction: OpenTransaction): void {
     this.#transaction = transaction;
+    this.#transactionFailure = undefined;
+  }
+
+  /** Like `failWaiting`. Later batches of the transaction that can no longer be sent fail with this error too. */
+  failTransaction(error: SluiceError): void {
+    this.#transactionFailure = error;
+    this.failWaiting(error);
   }
 
   /** Fails all batches that are not in flight. Called when the transaction has failed or is aborted. */
@@ -241,7 +249,11 @@ export class Sender {
     const readyByBroker = new Map<BrokerState, ReadyQueue[]>();
     const skipsLinger = this.#skipsLinger();
     for (const queue of this.#active) {
-      if (!hasIdentity && !(this.epoch.hasGap && queue.isUncertain)) continue;
+      if (!hasIdentity && !(this.epoch.hasGap && queue.isUncertain)) {
+        // The next identity comes only after the abort, which waits for these batches.
+        if (this.#transactionFailure !== undefined) this.#failQueue(queue, this.#transactionFailure);
+        continue;
+      }
       const readyAtMs = queue.readyAtMs(skipsLinger);
       if (readyAtMs <= nowMs && !this.#isInTransaction(queue)) continue;
       if (readyAtMs > nowMs) wakeAtMs = Math.min(wakeAtMs, readyAtMs);

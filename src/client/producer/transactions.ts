@@ -125,7 +125,7 @@ export class Transactions {
   onFailure(error: SluiceError): void {
     if (this.#state === 'idle' || this.#failure !== undefined) return;
     this.#failure = error;
-    this.#sender.failWaiting(error);
+    this.#sender.failTransaction(error);
   }
 
   get isOpen(): boolean {

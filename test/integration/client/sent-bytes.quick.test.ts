@@ -179,3 +179,19 @@ test('a record above the request limit aborts its transaction, and fails its job
   for (const id of [undefined, 'large']) await assert.rejects(queue.add(value, { id }), TOO_LARGE);
   await queue.add(Buffer.of(1), { id: 'small' });
 });
+
+test('a record that is sent after its transaction has failed does not wait for the delivery timeout', async () => {
+  await using producer = client.producer({ transactionalId: 'late' });
+  const send = (transaction, bytes: number) => transaction.send({ topic: 'after-failure', value: Buffer.alloc(bytes) });
+  const codes: string[] = [];
+  const failing = producer.transaction(async (transaction) => {
+    for (const bytes of [300_000, 1]) await send(transaction, bytes).catch(({ code }) => codes.push(code));
+  });
+  await assert.rejects(failing, { ...TOO_LARGE, code: 'TRANSACTION_ABORTED' });
+  assert.deepEqual(codes, ['MESSAGE_TOO_LARGE', 'MESSAGE_TOO_LARGE']);
+  await producer.transaction((transaction) => send(transaction, 2));
+  assert.deepEqual(
+    (await stored('after-failure')).map(({ value }) => value!.length),
+    [2],
+  );
+});
