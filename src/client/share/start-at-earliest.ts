@@ -30,7 +30,8 @@ export async function startAtEarliest(
     }
   };
   try {
-    const all = (await cluster.topic(topicName, { signal })).partitions.map(({ partition }) => partition);
+    const info = await cluster.topic(topicName, { signal });
+    const all = info.partitions.map(({ partition }) => partition);
     return await cluster.retrying(signal, async () => {
       const asked = { groups: [{ groupId, topics: leavesStartToLeaders ? null : [{ topicName, partitions: all }] }] };
       const { groups } = await link.request('offsets', describeShareGroupOffsets, asked);
@@ -41,9 +42,13 @@ export async function startAtEarliest(
       const started = new Set(known.filter(({ startOffset }) => startOffset >= 0).map((each) => each.partitionIndex));
       const open = all.filter((each) => !started.has(each)).map((partition) => ({ topic: topicName, partition }));
       if (open.length === 0) return false;
-      const partitions = (await listOffsetsAt(cluster, open, 'earliest', { signal })).map(({ partition, offset }) => ({
+      // An offline partition must not hold up the others. Its next leader moves offset 0 up to the start of the log.
+      const online = open.filter(({ partition }) => info.partitions[partition]!.leader >= 0);
+      const found = await listOffsetsAt(cluster, online, 'earliest', { signal });
+      const earliest = new Map(found.map(({ partition, offset }) => [partition, offset]));
+      const partitions = open.map(({ partition }) => ({
         partitionIndex: partition,
-        startOffset: leavesStartToLeaders ? -1 : offset,
+        startOffset: leavesStartToLeaders ? -1 : (earliest.get(partition) ?? 0),
       }));
       const altered = await link.request('offsets', alterShareGroupOffsets, {
         groupId,
