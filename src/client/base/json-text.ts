@@ -35,6 +35,7 @@ function isOrdinary(value: unknown, depth: number): boolean {
   if (depth > MAX_SCAN_DEPTH) return false;
   const members = value as Readonly<Record<string, unknown>>;
   const { toJSON } = members;
+  if (toJSON === Buffer.prototype.toJSON) return true;
   if (toJSON !== undefined) return toJSON === Date.prototype.toJSON && Number.isFinite(Number(value));
   if (Array.isArray(value)) {
     for (let index = 0; index < value.length; index++) if (!isOrdinary(value[index], depth + 1)) return false;
