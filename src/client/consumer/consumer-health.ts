@@ -52,7 +52,16 @@ export function judgeConsumer(view: ConsumerView): Finding {
   if (processing !== undefined) return ['working', 'processing records'];
   if (view.missing !== undefined) return ['idle', view.missing];
   if (partitions.length === 0) return ['idle', 'no partitions are assigned'];
-  return ['idle', active.length === 0 ? 'all assigned partitions are paused' : 'waiting for records'];
+  if (active.length === 0) return ['idle', 'all assigned partitions are paused'];
+  return ['idle', active.map(openTransactionOf).find(Boolean) ?? 'waiting for records'];
+}
+
+/** Records behind an open transaction do not count as lag, so nothing else shows them. */
+function openTransactionOf({ topic, partition, position }: AssignedPartition): string | undefined {
+  if (position === undefined) return undefined;
+  const { next, endOffset, highWatermark } = position;
+  if (next < endOffset || next >= highWatermark) return undefined;
+  return `an open transaction hides the records of ${partitionName(topic, partition)} from offset ${next}`;
 }
 
 function outageOf(assigned: AssignedPartition, { nowMs, maxWaitMs }: ConsumerView): Finding | undefined {

@@ -97,6 +97,18 @@ scenario('an open transaction does not fail a group that has already read past i
   assert.deepEqual([values, warnings], [[], []]);
 });
 
+scenario('health() names the partition whose records an open transaction hides', async (run) => {
+  await openTransaction(run, 30_000);
+  const { client, values, handle } = connect(run);
+  const consumer = client.consumer(READING);
+  void consumer.run(handle);
+  await run.sleep(10_000);
+  const { ok, reason } = consumer.health();
+  assert.deepEqual([ok, reason], [true, `an open transaction hides the records of ${topic}-0 from offset 1`]);
+  await run.sleep(30_000);
+  assert.deepEqual([values.length, consumer.health().reason], [4, 'waiting for records']);
+});
+
 async function trimAndCommit(run: ProgramRun, offset: bigint): Promise<void> {
   await send(run, 'a', 'b', 'c', 'd');
   await run.admin.deleteRecords([{ topic, partition: 0, before: 2n }]);
