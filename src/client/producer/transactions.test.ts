@@ -111,6 +111,37 @@ test('after a failed batch, the transaction sends nothing more', async () => {
   assert.deepEqual([sim.sent, sim.steps], [['a'], ['init']]);
 });
 
+for (const isAwaited of [true, false]) {
+  test(`a record that follows a failed batch fails at once, ${isAwaited ? 'if' : 'even if not'} awaited`, async () => {
+    const sim = new SimulatedTransactions();
+    sim.replies.push(INVALID_RECORD);
+    const { error } = await sim.transact(async () => {
+      await sim.producer.send({ topic: 'orders', value: 'a' }).catch(() => undefined);
+      // It reaches its queue only once the metadata of its topic has arrived.
+      sim.send('b', { topic: 'payments' });
+      if (isAwaited) await sim.producer.send({ topic: 'orders', value: 'c' });
+    });
+    assert.deepEqual([error?.code, sim.outcomes], ['TRANSACTION_ABORTED', { b: 'INVALID_RECORD' }]);
+    await sim.transact(() => sim.send('d'));
+    assert.deepEqual([sim.sent, sim.steps.at(-1)], [['a', 'd'], 'commit']);
+  });
+}
+
+test('a batch that needs a retry after another batch has failed does not delay the abort', async () => {
+  const sim = new SimulatedTransactions();
+  const [first, second] = [sim.holdReply(), sim.holdReply()];
+  const result = await sim.transact(() => {
+    sim.send('a');
+    sim.send('b', { partition: 2 });
+  });
+  await first(INVALID_RECORD);
+  await second(NOT_ENOUGH_REPLICAS);
+  assert.deepEqual(
+    [result.status, sim.outcomes],
+    ['TRANSACTION_ABORTED', { a: 'INVALID_RECORD', b: 'INVALID_RECORD' }],
+  );
+});
+
 test('the abort error reports the first failed record, not the follow-on errors', async () => {
   const sim = new SimulatedTransactions();
   sim.replies.push(INVALID_RECORD);
