@@ -208,6 +208,8 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
         "Tagged field 10000 of a segment's first record in `__remote_log_metadata` stores when the segment last received a [batch that had already expired](storage.md#retention-of-backfilled-records). The manifest has the same time as `sluiceBackfillMs` under `remoteLogSegmentMetadata`. Without it, retention uses the segment's maximum timestamp.",
       'transaction positions':
         'On a single node, tagged field 10000 of a record in `__transaction_state` stores the topic ID, partition, first offset and leader epoch of the transaction in each of its partitions. Without this field, a [lost marker](transactions.md#recovery-after-a-power-failure) is not rewritten.',
+      'last producer epoch':
+        "Tagged field 10001 of a record in `__transaction_state` stores the producer's previous epoch. Without this field, a producer that misses the response with its new epoch is fenced if the coordinator restarts or moves before the retry.",
       'copied progress':
         'A delivery count of 127 in `__share_group_state` marks an offset range that was written by the job ledger.',
       'local commit':

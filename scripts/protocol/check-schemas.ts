@@ -109,6 +109,7 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'InitializeShareGroupStateResponse.results.partitions.isImported: unknown to Kafka':
     'only for requests with the field above',
   'TransactionLogValue.positions: unknown to Kafka': 'a tagged field, which Kafka skips',
+  'TransactionLogValue.lastProducerEpoch: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ApiVersionsResponse.clusterId: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ApiVersionsResponse.maxRequestBytes: unknown to Kafka': 'a tagged field, only for Sluice clients',
   'TopicRecord.coordinatorEpochs: unknown to Kafka': 'a tagged field, which other nodes skip',

@@ -33,5 +33,7 @@ export const transactionLogValue = storedRecord(0, 'TransactionLogValue', '0-1',
     { topicId: uuid('1+'), partition: int32('1+'), firstOffset: int64('1+'), leaderEpoch: int32('1+') },
     { tag: SLUICE_TAG, nullable: '1+', default: null },
   ),
+  /** Sluice-specific: lets the next coordinator tell a producer that has missed its new epoch from a fenced one. */
+  lastProducerEpoch: int16('1+', { tag: SLUICE_TAG + 1, default: -1 }),
 });
 export type TransactionLogValue = Decoded<typeof transactionLogValue>;

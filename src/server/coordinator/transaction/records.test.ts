@@ -33,12 +33,11 @@ function reloaded(transaction: Transaction | null, version: 0 | 1) {
   return decode(key, value);
 }
 
-test('version 1 stores all of a transaction except the last producer epoch', () => {
-  const transaction = { ...TRANSACTION, lastProducerEpoch: -1 };
-  assert.deepEqual(reloaded(TRANSACTION, 1), { transactionalId: 't', transaction });
+test('version 1 stores all of a transaction', () => {
+  assert.deepEqual(reloaded(TRANSACTION, 1), { transactionalId: 't', transaction: TRANSACTION });
 });
 
-test('version 0 also omits the fields of KIP-890', () => {
+test('version 0 omits the tagged fields', () => {
   const omitted = {
     lastProducerEpoch: -1,
     previousProducerId: -1,

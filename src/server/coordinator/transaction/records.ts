@@ -14,7 +14,6 @@ export interface TransactionRecord {
 
 const TRANSACTION_LOG = recordKind(transactionLogKey, transactionLogValue);
 const FORMAT = formatOf([TRANSACTION_LOG]);
-const UNKNOWN_EPOCH = -1;
 
 /** `valueVersion` is 1 if `transaction.version` is at least 1, otherwise 0. */
 export function transactionFormat(valueVersion: () => 0 | 1): RecordFormat<TransactionRecord> {
@@ -44,6 +43,7 @@ function recordOf(transaction: Transaction, version: 0 | 1): CoordinatorRecord {
       nextProducerId: transaction.nextProducerId,
       clientTransactionVersion: transaction.clientVersion,
       positions: transaction.positions ?? null,
+      lastProducerEpoch: transaction.lastProducerEpoch,
     }),
   };
   return TRANSACTION_LOG.record({ transactionalId }, value, version);
@@ -65,7 +65,7 @@ function decode(key: Buffer | null, value: Buffer | null): TransactionRecord | u
     producerEpoch: fields.producerEpoch,
     previousProducerId: fields.previousProducerId,
     nextProducerId: fields.nextProducerId,
-    lastProducerEpoch: UNKNOWN_EPOCH,
+    lastProducerEpoch: fields.lastProducerEpoch,
     timeoutMs: fields.transactionTimeoutMs,
     partitions: partitionsByTopic(partitions),
     startMs: fields.transactionStartTimestampMs,

@@ -86,6 +86,27 @@ describe('the transaction coordinator', () => {
     }
   });
 
+  it('does not fence a producer that has missed its new epoch from the previous coordinator', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    const producer = await broker.begin('t', 0);
+    const afterCommit = await broker.immediately(broker.coordinator.endTransaction('t', producer, COMMIT));
+    await broker.elect();
+    assert.deepEqual(await init(broker, producer), afterCommit);
+    const afterInit = await init(broker, afterCommit);
+    await broker.elect();
+    assert.deepEqual(await init(broker, afterCommit), afterInit);
+  });
+
+  it('keeps a replaced producer fenced after an election', async () => {
+    const broker = await SimulatedTransactionBroker.create();
+    for (const start of [() => init(broker, undefined), () => broker.begin('t', 0)]) {
+      const producer = await start();
+      await init(broker, undefined);
+      await broker.elect();
+      assert.equal((await init(broker, producer)).errorCode, ErrorCode.PRODUCER_FENCED);
+    }
+  });
+
   it('loads open and ending transactions from a compacted log', async () => {
     const broker = await SimulatedTransactionBroker.create();
     const { log } = broker.partition;

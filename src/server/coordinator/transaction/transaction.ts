@@ -43,7 +43,7 @@ export interface Transaction {
   readonly previousProducerId: ProducerId;
   /** The producer id after this transaction if the epochs of the current one are exhausted; otherwise -1. */
   readonly nextProducerId: ProducerId;
-  /** The epoch that the producer had before it got the current one; -1 if another producer had it. Not stored in the log. */
+  /** The epoch that the producer had before it got the current one; -1 if another producer had it. */
   readonly lastProducerEpoch: number;
   readonly timeoutMs: number;
   /** The partitions that still need a marker when the transaction ends. */
