@@ -9,6 +9,7 @@ const MAX_SEND_MS = 2000;
 const MAX_SEND_ROUND_TRIPS = 20;
 const SERVICE_ERROR = /authentication|no token|cannot get a token|connection|unexpected|fetching from/i;
 const OUTAGE_WARNING = /^the client has been unable/;
+const STALE_GENERATION = /^the transaction was aborted: committing offsets .* not the current group generation/;
 const HEALTHY_EVENTS = [
   'join',
   'close',
@@ -44,9 +45,20 @@ export function checkCrashes(facts: Facts): void {
     if (restarts && facts.isHarmed(member, atMs)) continue;
     if (isRejection(program, error) && (program.transaction?.style !== 'worksAfterCommit' || movesBack(program)))
       continue;
+    if (isAbortedByRejoin(facts, error)) continue;
     if (isPlanned(error) ? !hasDeadLetters && api !== 'worker' : mayEnd(facts, member, atMs, error)) continue;
     throw violation('no needless error', `the loop of m${member} ends at ${atMs} ms: ${error}`);
   }
+}
+
+/**
+ * A cooperative member keeps working while it rejoins, so the generation can change under the offsets of a transaction. These
+ * `for await` loops do not catch the retriable error.
+ */
+function isAbortedByRejoin(facts: Facts, error: string): boolean {
+  const { api, protocol } = facts.evidence.program;
+  if ((api !== 'records' && api !== 'batches') || protocol !== 'cooperative') return false;
+  return facts.entries('joined').length > 1 && STALE_GENERATION.test(error);
 }
 
 /** No fault of a service ends a member that has been at work. Before that, a refused login may be a wrong password. */
