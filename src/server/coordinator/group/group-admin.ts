@@ -101,16 +101,14 @@ export interface GroupProgress {
   readonly partitions: readonly { readonly topic: string; readonly partition: number; readonly offset: Offset }[];
 }
 
-/** Omits stale offsets. Undefined for an empty group that has no others. */
+/** Omits stale offsets and those of deleted topics. Undefined for an empty group that has no others. */
 export function groupProgress(context: GroupContext, group: Group): GroupProgress | undefined {
   const { groupId, members } = group;
   const all = [...(context.offsets.topics(groupId) ?? [])].flatMap(([topic, partitions]) =>
-    [...partitions]
-      .filter(([, { topicId }]) => !isDeletedTopic(context, topic, topicId))
-      .map(([partition, committed]) => ({ topic, partition, committed })),
+    [...partitions].map(([partition, committed]) => ({ topic, partition, committed })),
   );
   const partitions = all
-    .filter((each) => !isStale(context, group, each))
+    .filter((each) => !isDeletedTopic(context, each.topic, each.committed.topicId) && !isStale(context, group, each))
     .map(({ topic, partition, committed }) => ({ topic, partition, offset: Number(committed.offset) }));
   if (all.length > 0 && partitions.length === 0 && canBeReplaced(group)) return undefined;
   return { groupId, members: members.size, partitions };
