@@ -19,7 +19,7 @@ function addWritingCommands(command: AddCommand): void {
     .option('-p, --partitions <count>', "number of partitions (default: the broker's num.partitions)")
     .option(
       '-r, --replication-factor <count>',
-      "replicas per partition (default: the broker's default.replication.factor)",
+      'replicas per partition (default: default.replication.factor if it is set, otherwise one per broker, up to three)',
     )
     .option(
       '--replica-assignment <list>',
