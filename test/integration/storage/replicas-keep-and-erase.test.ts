@@ -1,6 +1,6 @@
 /** What every replica of a cluster with default settings keeps and erases. Only the intervals of its checks are shortened. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
@@ -62,4 +62,23 @@ test('with max.compaction.lag.ms, an erased value leaves the files of every repl
       assert.deepEqual([stored.includes('erased@'), stored.includes('kept@')], [false, true]);
     }
   });
+});
+
+test('a record that the last leader loses after a clean shutdown survives on the other replicas', async () => {
+  await using nodes = await InProcessNodes.start({ count: 3, voters: [1], config });
+  await using client = new Client({ brokers: nodes.address(1) });
+  const topic = 'orders';
+  await client.admin().createTopic({ name: topic, assignments: [IDS] });
+  const producer = client.producer();
+  const values = ['a', 'b', 'c'];
+  for (const value of values) await producer.send({ topic, value });
+  const path = join(nodes.node(1).services.logs.get({ topic, partition: 0 })!.directory, `${'0'.repeat(20)}.log`);
+  for (const id of [3, 2, 1]) await nodes.stop(id);
+  const bytes = readFileSync(path);
+  // The batches have equal sizes. One flipped bit turns the last base offset from 2 into 0.
+  bytes.writeBigInt64BE(0n, (bytes.length / values.length) * 2);
+  writeFileSync(path, bytes);
+  await nodes.start(...IDS);
+  assert.equal(Number((await producer.send({ topic, value: 'd' })).offset), 3);
+  assert.deepEqual(await valuesOf(client, topic), [...values, 'd']);
 });

@@ -68,15 +68,18 @@ function beginCheck(policy = {}) {
   };
 }
 
-it('only the last in-sync replica of a replicated partition checks its log end, after an unclean shutdown or election', () => {
+it('only the last in-sync replica of a replicated partition checks its log end, after an unclean shutdown or election, or a known loss', () => {
+  const lostTo = (endOffset: number) => ({ endOffset: 5, reader: { lostRecords: [{ endOffset, wereLast: true }] } });
   const isNeeded = ({ wasUnclean = true, state = {}, log = {} }) =>
     new EndChecks({ brokerId: 1 }, { wasUncleanStop: () => wasUnclean } as never).isNeeded(
       { ...STATE, ...state } as never,
-      { config: { policy: {} }, isAttached: false, ...log } as never,
+      { config: { policy: {} }, isAttached: false, reader: { lostRecords: [] }, ...log } as never,
     );
   for (const needed of [{}, { wasUnclean: false, state: { isRecovering: true } }]) assert.ok(isNeeded(needed));
+  assert.ok(isNeeded({ wasUnclean: false, log: lostTo(6) }));
   for (const other of [
     { wasUnclean: false },
+    { wasUnclean: false, log: lostTo(5) },
     { state: { inSyncReplicas: [1, 2] } },
     { state: { replicas: [1] } },
     { log: { isAttached: true } },

@@ -1,9 +1,10 @@
 /**
  * After an unclean shutdown, a log may have lost its tail, because of a power failure or because a snapshot of the live
- * disk was restored. If it was the last in-sync replica, the controller elects it anyway, and the other replicas would
- * truncate the records that it lost. So before it becomes leader, it waits for their first fetches, which reveal their
- * log end offsets. If one has all of its records and more, it asks the controller to elect that replica instead. This
- * loses nothing, even if the extra records were never committed.
+ * disk was restored. After a clean one, recovery may find that the tail is damaged. If it was the last in-sync replica,
+ * the controller elects it anyway, and the other replicas would truncate the records that it lost. So before it becomes
+ * leader, it waits for their first fetches, which reveal their log end offsets. If one has all of its records and more,
+ * it asks the controller to elect that replica instead. This loses nothing, even if the extra records were never
+ * committed.
  *
  * Kafka becomes leader immediately. KIP-966 proposes that its controller compare the logs.
  */
@@ -64,7 +65,7 @@ export class EndChecks implements EndChecker {
     // A mirror fetches a lost tail again from its source.
     if (log.config.policy.mirrorId !== undefined || log.isAttached) return false;
     // The election remembers an unclean shutdown even if a clean one followed it.
-    const mayLackEnd = isRecovering === true || this.#dependencies.wasUncleanStop();
+    const mayLackEnd = isRecovering === true || this.#dependencies.wasUncleanStop() || hasLostEnd(log);
     return mayLackEnd && inSyncReplicas.length === 1 && replicas.length > 1;
   }
 
@@ -182,4 +183,8 @@ export class EndChecks implements EndChecker {
       }),
     );
   }
+}
+
+function hasLostEnd({ reader, endOffset }: Partition['log']): boolean {
+  return reader.lostRecords.some((lost) => lost.wereLast && lost.endOffset > endOffset);
 }
