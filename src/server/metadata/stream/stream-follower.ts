@@ -145,11 +145,7 @@ export class StreamFollower {
       const response = responses[0]?.partitions[0];
       if (errorCode !== ErrorCode.NONE) throw errorFrom(errorCode);
       if (response === undefined) throw new SluiceError('MALFORMED_RESPONSE', 'the response has no metadata partition');
-      // During a migration to KRaft, a former controller responds from its Raft log, which fences a fetch without an epoch.
-      if (
-        response.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER ||
-        response.errorCode === ErrorCode.FENCED_LEADER_EPOCH
-      ) {
+      if (response.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
         this.#lastFetchMs = Number.NEGATIVE_INFINITY;
         return;
       }

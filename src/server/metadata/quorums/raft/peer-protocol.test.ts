@@ -173,6 +173,15 @@ test('a fetch includes the broker epoch, and may wait for 500 ms in addition to 
   assert.equal(peer.sent.timeoutMs, 2000);
 });
 
+test('a Fetch with leader epoch -1 is treated as being in the current epoch', async () => {
+  const peer = setUp();
+  for (const lastEpoch of [-1, 2]) await peer.send({ ...FETCH, epoch: -1, lastEpoch });
+  assert.deepEqual(peer.received, [
+    { ...FETCH, epoch: 3, lastEpoch: 0 },
+    { ...FETCH, epoch: 3, lastEpoch: 2 },
+  ]);
+});
+
 test('a snapshot is served in chunks of the requested size', async () => {
   const { SNAPSHOT_NOT_FOUND, POSITION_OUT_OF_RANGE, UNKNOWN_TOPIC_OR_PARTITION } = ErrorCode;
   for (const [fields, changes, errorCode, text = '', size = 0] of [

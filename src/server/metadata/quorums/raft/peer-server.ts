@@ -154,15 +154,17 @@ export class PeerServer {
     if (!this.#isLocalCluster(request.clusterId)) return fetchError(ErrorCode.INCONSISTENT_CLUSTER_ID);
     if (partition?.partition !== 0 || request.maxWaitMs < 0) return fetchError(ErrorCode.INVALID_REQUEST);
     const { node, readLog } = this.#dependencies;
+    // Brokers in ZooKeeper mode send no epochs (`StreamFollower`), and can reach a Raft log during a migration to KRaft.
+    const isWithoutEpochs = partition.currentLeaderEpoch < 0;
     let stopListening = (): void => undefined;
     const reply = await new Promise<FetchReply | undefined>((resolve) => {
       const endWait = node.fetch(
         {
           kind: 'fetch',
-          epoch: partition.currentLeaderEpoch,
+          epoch: isWithoutEpochs ? node.state.epoch : partition.currentLeaderEpoch,
           replica: { id: request.replicaState.replicaId, directoryId: partition.replicaDirectoryId },
           offset: partition.fetchOffset,
-          lastEpoch: partition.lastFetchedEpoch,
+          lastEpoch: isWithoutEpochs ? Math.max(0, partition.lastFetchedEpoch) : partition.lastFetchedEpoch,
           highWatermark: partition.highWatermark,
         },
         cancellation.cancelled ? 0 : request.maxWaitMs,
