@@ -47,14 +47,12 @@ test('an invalid change or a dry run changes no level, and other resources of a 
   await using client = new Client({ brokers: `127.0.0.1:${broker.port}` });
   const admin = client.admin();
   const loggers = { type: 'broker-logger', name: '1' } as const;
-  const options = {
-    type: 'broker',
-    name: '1',
-    set: { 'max.connections': '99' },
-    options: ['max.connections'],
-  } as const;
-  await admin.alterConfigs([{ ...loggers, set: { root: 'warn' } }, options]);
-  assert.equal((await admin.describeConfigs([options]))[0]?.entries[0]?.value, '99');
+  const node = { type: 'broker', name: '1' } as const;
+  await admin.alterConfigs([
+    { ...loggers, set: { root: 'warn' } },
+    { ...node, set: { 'max.connections': '99' } },
+  ]);
+  assert.equal((await admin.describeConfigs([{ ...node, options: ['max.connections'] }]))[0]?.entries[0]?.value, '99');
   for (const [change, code] of [
     [{ set: { kafka: 'DEBUG', root: 'LOUD' } }, 'INVALID_CONFIG'],
     [{ set: { kafka: 'DEBUG', unknown: 'INFO' } }, 'INVALID_CONFIG'],

@@ -47,7 +47,7 @@ async function stuckFindings(stuckAfter = '0s') {
 /** A member that holds partition 0 and commits nothing. */
 async function idleMember(groupId: string, topic: string, offset: bigint) {
   await client.admin().commitGroupOffsets(groupId, [{ topic, partition: 0, offset, metadata: 'kept' }]);
-  const consumer = client.consumer({ groupId, topics: [topic], autoCommit: false });
+  const consumer = client.consumer({ groupId, topics: [topic], autoCommit: false, isolation: 'read_uncommitted' });
   for await (const _ of consumer) break;
   return consumer;
 }

@@ -33,7 +33,7 @@ const SCHEMA = { type: 'AVRO', schema: '{"type":"record","name":"Order","fields"
 const resetOf = (topic: string, to: string) => ({ to, topics: [{ topic }], dryRun: false });
 
 const CASES: readonly (readonly [request: string, body: object, command: string, says: RegExp])[] = [
-  ['PATCH /subjects/frozen', { compatibility: 'NONE' }, 'schemas config frozen --compatibility none', /read-only/],
+  ['PATCH /subjects/order', { compatibility: 'NONE' }, 'schemas config order --compatibility none', /Every valid/],
   ['POST /topics', { name: 'new' }, 'topics create new', /create the topic new/],
   ['DELETE /topics/orders', {}, 'topics delete orders', /read by 1 group \(billing\)/],
   ['DELETE /topics/failing', {}, 'topics delete failing', /jobs of 1 queue \(failing\)/],
@@ -144,6 +144,7 @@ const CASES: readonly (readonly [request: string, body: object, command: string,
 
 /** The route rejects each of these, so its plan must. So must a dry run of the command, if there is one. */
 const REJECTED: readonly (readonly [request: string, body: object, says: RegExp, command?: string])[] = [
+  ['PATCH /subjects/frozen', { compatibility: 'NONE' }, /read-only/, 'schemas config frozen --compatibility none'],
   ['POST /topics', { name: 'orders' }, /exists/, 'topics create orders'],
   ['POST /topics', { name: 'wide', replicationFactor: 9 }, /replica/i, 'topics create wide -r 9'],
   ['POST /topics/orders/partitions', { count: 1 }, /partition/, 'topics alter orders -p 1'],

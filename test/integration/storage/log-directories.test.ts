@@ -222,6 +222,8 @@ test('a partition moves between directories while it is written and read, and a 
     assert.equal(await move(connection, path, 0), 0);
     await waitUntilMoved(connection, path);
     const read = await readAll(connection, { topic: TOPIC });
+    // A record can be read before its acknowledgment arrives.
+    await until(() => sent.length >= read.length);
     assert.deepEqual(read, sent.slice(0, read.length));
   }
   writing = false;

@@ -126,7 +126,8 @@ describe('queues', { concurrency: true, timeout: 60_000 }, () => {
     const mistakes: readonly (readonly [Promise<unknown>, RegExp])[] = [
       [client.queue('mistakes', { atempts: 3 } as object).add(1), /did you mean attempts/],
       [client.queue('mistakes', { attempts: 3, setup: false }).add(1), /attempts has no effect/],
-      [client.queue('mistakes', { backoff: { type: 'fixed', delay: 5 } as never }).add(1), /backoff\.delayMs must be/],
+      [client.queue('mistakes', { backoff: { type: 'fixed', delay: 5 } as never }).add(1), /unknown option type/],
+      [client.queue('mistakes', { backoff: {} as never }).add(1), /backoff\.delayMs must be/],
       [client.queue('no spaces').add(1), /topic no spaces/],
       [queue.add(undefined), /value must be/],
       [queue.schedule('daily', { cron: '0 8 * * *' }, undefined), /pass \{\} if there is none/],

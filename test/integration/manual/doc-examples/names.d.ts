@@ -19,3 +19,4 @@ declare const text: string;
 declare const root: { lookupType(name: string): import('sluice').ProtobufJsType<{ id: bigint }> };
 declare const env: Record<string, string>;
 declare function generateAuthToken(options: { region: string }): Promise<{ token: string }>;
+declare const order: { id: number | bigint };
