@@ -80,6 +80,7 @@ type ConsumerGroup = ResponseBody<typeof consumerGroupDescribe>['groups'][number
 type ShareGroup = ResponseBody<typeof shareGroupDescribe>['groups'][number];
 type ClassicGroup = ResponseBody<typeof describeGroupsApi>['groups'][number];
 
+/** @internal */
 export function consumerGroup(group: ConsumerGroup): Described {
   return {
     type: 'consumer',
@@ -116,6 +117,7 @@ async function describeShareGroup(connection: BrokerConnection, id: string): Pro
   return shareGroup(group);
 }
 
+/** @internal */
 export function shareGroup(group: ShareGroup): Described {
   return {
     type: 'share',
@@ -151,6 +153,7 @@ export function hasPartitions(protocolType: string): boolean {
   return ['', 'consumer', 'share', 'streams'].includes(protocolType);
 }
 
+/** @internal */
 export function classicGroup(group: ClassicGroup): Described {
   const { protocolType } = group;
   return {

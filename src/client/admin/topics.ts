@@ -96,6 +96,7 @@ async function acceptExisting(
   });
 }
 
+/** @internal */
 export function toCreatableTopic(topic: NewTopic): CreateTopicsRequest['topics'][number] {
   return {
     name: topic.name,

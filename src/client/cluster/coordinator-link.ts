@@ -9,7 +9,6 @@
 import type { Timer } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import type { BrokerId } from '../../common/base/units.ts';
-import { joinGroup } from '../../common/protocol/apis/join-group.ts';
 import { ErrorCode, errorName } from '../../common/protocol/error-codes.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../../common/protocol/schema.ts';
 import { Contact, type Stall } from '../base/contact.ts';
@@ -152,8 +151,8 @@ export class CoordinatorLink {
       const response = await send(connection);
       const { errorCode = ErrorCode.NONE } = response as { readonly errorCode?: number };
       if (errorCode !== ErrorCode.NONE) debug?.(`${about}: ${api.name} returned ${errorName(errorCode)}`);
-      // A member has joined only when its SyncGroup succeeds too.
-      if (errorCode === ErrorCode.NONE && api.key === joinGroup.key) this.contact.onSuccess();
+      // A member has joined only when its SyncGroup succeeds too. The name keeps the schema out of producer bundles.
+      if (errorCode === ErrorCode.NONE && api.name === 'JoinGroup') this.contact.onSuccess();
       else if (EXPECTED.has(errorCode)) for (const contact of contacts) contact.onSuccess();
       else for (const contact of contacts) contact.onFailure(brokerError(errorCode, about));
       return response;

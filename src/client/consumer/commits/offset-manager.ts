@@ -19,8 +19,6 @@ import {
 import type { Cluster, RetryingOptions } from '../../cluster/cluster.ts';
 import {
   type CommittedOffset,
-  commitOffsets,
-  fetchCommitted,
   isOfReplacedTopic,
   type MemberIdentity,
   type OffsetToCommit,
@@ -38,6 +36,7 @@ import type { ResolvedConsumerOptions } from '../consumer-options.ts';
 import { findStableEnds, type StableEnd } from '../fetching/stable-ends.ts';
 import { resolveReset } from '../fetching/start-position.ts';
 import { type GroupMembership, NO_MEMBER } from '../group/membership.ts';
+import { commitOffsets, fetchCommitted } from './commit-requests.ts';
 import { PendingCommits, type PendingOffset } from './pending-commits.ts';
 
 /**
