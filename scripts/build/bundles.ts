@@ -12,7 +12,15 @@ import {
   TRACED_FILES,
   WORKERS,
 } from './packages.ts';
-import { compact, includePackages, includePackagesAsFiles, isExternal, movable, packageOf } from './plugins.ts';
+import {
+  compact,
+  exportTables,
+  includePackages,
+  includePackagesAsFiles,
+  isExternal,
+  movable,
+  packageOf,
+} from './plugins.ts';
 import { preloadHooks } from './preload-hooks.ts';
 import { startChunks } from './start-chunks.ts';
 
@@ -83,7 +91,7 @@ function sharedCode(): BuildOptions {
   return commonjs(
     CODE,
     { ...FULL_ENTRIES, ...Object.fromEntries(workers), program, embedded },
-    [plugin, preloadHooks],
+    [exportTables, plugin, preloadHooks],
     {
       // Code from a cache cannot use `import()`, and system/process/installation.ts redirects only `require`.
       dynamicImportInCjs: false,

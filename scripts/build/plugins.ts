@@ -71,6 +71,24 @@ export const movable: Plugin = {
       .replaceAll(/\brequire(\("node:[\w/]+"\))/g, `(${IS_COMMONJS} ? require$1 : process.getBuiltinModule$1)`),
 };
 
+/** What rolldown writes for each export at the end of a shared CommonJS chunk. */
+const EXPORT_GETTER =
+  /^Object\.defineProperty\(exports, ["']([\w$]+)["'], \{\s+enumerable: true,\s+get: function\s?\(\) \{\s+return ([\w$]+);\s+\}\s+\}\);$/gm;
+
+/**
+ * Defines the same getters from one table, which takes a third of the space. Entry points keep the long form, because
+ * Node finds the names for `import` by that pattern.
+ */
+export const exportTables: Plugin = {
+  name: 'export-tables',
+  renderChunk(code, { isEntry, isDynamicEntry }) {
+    const getters = [...code.matchAll(EXPORT_GETTER)].map(([, name, local]) => `${name}: () => ${local}`);
+    if (isEntry || isDynamicEntry || getters.length < 2) return null;
+    const define = '([name, get]) => Object.defineProperty(exports, name, { enumerable: true, get })';
+    return `${code.replaceAll(EXPORT_GETTER, '').trimEnd()}\nObject.entries({\n${getters.join(',\n')}\n}).forEach(${define});\n`;
+  },
+};
+
 /**
  * Minifies chunks that contain only third-party code. Sluice's own chunks only lose their indentation, which saves 10%
  * and preserves names and line numbers in stack traces. The sources are indented with spaces, so a leading tab is never
