@@ -248,7 +248,7 @@ async function manageGroups({ nodes, server, follow }: Manual): Promise<void> {
     [`kafka-share-groups ${server} --list`, /^workers\n$/],
     [`kafka-consumer-groups ${server} --list`, /^readers\n$/],
     [`kafka-groups ${server} --list`, /workers +Share +share/],
-    [`kafka-topics ${server} --create --topic dlq.jobs`, /Created/],
+    [`kafka-topics ${server} --create --topic dlq.jobs --replication-factor 1`, /Created/],
     [`${alter}.group.enable=true --entity-type topics --entity-name dlq.jobs`, UPDATED],
     [`${alter}.topic.name=dlq.jobs --entity-type groups --entity-name workers`, UPDATED],
     [`${alter}.copy.record.enable=true --entity-type groups --entity-name workers`, UPDATED],

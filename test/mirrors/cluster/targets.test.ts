@@ -118,12 +118,11 @@ it('downgrading to an earlier release fails at startup until all mirrors are del
   await nodes.start(1);
   await sluice('mirrors failover old --yes');
   await sluice('mirrors delete old --yes');
-  await sluice('config alter topic orders --reset sluice.mirror.origin');
   await nodes.stop(1);
   const earlier = startEarlier();
   await earlier.ready;
   await sluice('produce orders', 'c\n');
   await untilValues('abc');
-  await sluice('config alter topic orders --set retention.ms=-1');
+  await sluice('config alter topic orders --reset sluice.mirror.origin --set retention.ms=-1');
   await earlier.end('SIGTERM');
 });
