@@ -292,3 +292,15 @@ for (const isDown of [false, true]) {
     );
   });
 }
+
+test('a simulated compaction does not depend on the load of the real event loop', async (context) => {
+  const digests = [];
+  for (const utilization of [0, 1]) {
+    context.mock.method(performance, 'eventLoopUtilization', () => ({ idle: 0, active: 1000, utilization }));
+    const { world, write, replicas } = await start(context);
+    await write('name', 'new', 'newer', 'newest');
+    assert.ok(replicas[0].replica(topic, 0).log.compaction.firstDirtyOffset > 0);
+    digests.push(world.trace.digest);
+  }
+  assert.equal(digests[0], digests[1]);
+});

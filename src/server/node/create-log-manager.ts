@@ -54,8 +54,8 @@ export function createLogManager(
         if (!awaits.has(image())) awaits.set(image(), awaitsDirectory(brokerId, image()));
         return awaits.get(image())!;
       },
-      // A worker thread would not follow a simulated clock.
-      ...(dependencies.fileSystem !== disk && { cleaningEngine: undefined }),
+      // Neither a worker thread nor the real event loop's utilization would follow a simulated clock.
+      ...(dependencies.fileSystem !== disk && { cleaningEngine: undefined, busyShare: () => 0 }),
       configOf: (topic, hasStoredStart) => configAtLoad(topic, config(), image(), hasStoredStart),
       lateOpening: () => lateOpening(brokerId, config(), image(), logs.previousBrokerEpoch),
       isStray: (log) => isStrayLog(log, brokerId, image()),
