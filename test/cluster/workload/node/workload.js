@@ -6,7 +6,6 @@ const require = createRequire(new URL('../../../compat/clients/node/package.json
 const kafkajs = require('kafkajs');
 
 const BURST_MS = 20;
-const DISCONNECT_MS = 5000;
 const [, , role, text] = process.argv;
 const settings = JSON.parse(text);
 const { security } = settings;
@@ -122,8 +121,8 @@ async function member() {
     },
   });
   await inputEnded;
-  // `disconnect` can wait long for a request to a broker that is gone.
-  await Promise.race([consumer.disconnect(), pause(DISCONNECT_MS)]);
+  // The member exits without `disconnect`. If that call coincides with a change in the list of brokers, KafkaJS 2.2.4 starts new
+  // fetchers that spin in microtasks forever, so not even a timer could end the process.
   writeLine('note', { note: 'member ended' });
 }
 
