@@ -8,8 +8,9 @@ import { Kafka, logLevel } from '../../../src/client/kafkajs/index.ts';
 import { ProducerCore } from '../../../src/client/producer/producer-core.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { Client } from '../../../src/index.ts';
-import { CSV_HEADER, CsvParser, csvLine } from '../../../src/tools/console/api/records/csv.ts';
+import { CsvParser } from '../../../src/tools/console/api/records/csv.ts';
 import { browsedRecord } from '../../../src/tools/console/api/records/record-data.ts';
+import { CSV_HEADER, csvLine } from '../../../src/tools/inspect/record-text/csv-line.ts';
 import { type MirrorNode, MirrorSite } from '../../harness/mirror/mirror-site.ts';
 
 const NANOSECONDS = 1_800_000_000_000_000_123n;

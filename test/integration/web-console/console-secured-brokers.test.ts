@@ -95,8 +95,11 @@ describe('the console of three secured brokers', () => {
       await transaction.send({ topic: 'ledger', value: 'inside' });
       await client.producer().send({ topic: 'ledger', value: 'after' });
       assert.deepEqual(await outcomes('from=oldest&aborted=hide'), ['before null', 'inside pending', 'after null']);
-      const [jsonl, csv] = await Promise.all([download('ledger/export'), download('ledger/export?format=csv')]);
-      for (const { text, headers } of [jsonl, csv]) {
+      const queries = ['limit=1', '', 'format=csv', 'limit=2', 'limit=1&from=newest'];
+      const [limited, ...incomplete] = await Promise.all(queries.map((query) => download(`ledger/export?${query}`)));
+      assert.equal(JSON.parse(limited!.text).value, 'before');
+      assert.match(String(limited!.headers['content-disposition']), /"ledger\.jsonl/);
+      for (const { text, headers } of incomplete) {
         const last =
           '"This export is incomplete: the open transaction open hides the records of ledger-0 from offset 1"';
         assert.equal(text.trimEnd().split('\n').at(-1), last);

@@ -151,6 +151,8 @@ describe('schemas in the console', () => {
     const [line] = (await get(page, 'orders/export?decode=1')).text.split('\n');
     assert.ok(line!.includes(`"value":${EXACT_ORDER}`), line);
     assert.match((await get(page, 'orders/export?decode=1&format=csv&filter=offset==1')).text, /,"\{""orderId"":4711,/);
+    const report = await get(page, 'orders/export?format=csv&columns=offset,value.orderId&filter=offset==1');
+    assert.match(report.text, /^\ufeff?offset,value.orderId\r\n1,4711\r\n$/);
     assert.equal((await get(page, 'orders/record?partition=0&offset=0&part=value&decode=1')).text, EXACT_ORDER);
   });
 

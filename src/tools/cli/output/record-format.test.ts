@@ -75,7 +75,7 @@ describe('recordFormatter', () => {
       ['%q', /unknown token %q; allowed: %t %p %o/],
       ['%k{bin}', /unknown token %k\{bin\}; allowed: %k %k\{hex\}/],
       ['%v %', /unknown token %;/],
-      ['values', /specify value, key-value, json, or a template/],
+      ['values', /specify value, key-value, json, csv, or a template/],
       ['%%', /template with % tokens/],
       ['%v\\xg', /two hexadecimal digits/],
     ] as const) {

@@ -1,9 +1,10 @@
-/** The formats of `consume`: value, key-value, json, and templates in the notation of kcat and rpk. */
+/** The formats of `consume`: value, key-value, json, csv, and templates in the notation of kcat and rpk. */
 
 import type { ConsumedRecord } from '../../../client/consumer/fetching/fetched-batch.ts';
 import type { Int64 } from '../../../common/base/bytes/int64.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { exactTimestampOf } from '../../../common/base/exact-values.ts';
+import { csvLine } from '../../inspect/record-text/csv-line.ts';
 import { decodedJsonLine, jsonHeaders, jsonLine, jsonText } from '../../inspect/record-text/json-line.ts';
 import type { UnpackedRecord } from './record-unpack.ts';
 
@@ -103,6 +104,8 @@ export function recordFormatter(format: string): RecordFormatter {
       return ({ key, value }) => Buffer.concat([key ?? NOTHING, TAB, value ?? NOTHING, NEWLINE]);
     case 'json':
       return (record) => (record.decoded === undefined ? jsonLine(record) : decodedJsonLine(record, record.decoded));
+    case 'csv':
+      return (record) => Buffer.from(csvLine(record));
     default:
       return template(format);
   }
@@ -120,7 +123,7 @@ function template(format: string): RecordFormatter {
   if (!/%[^%]/.test(format)) {
     throw new SluiceError(
       'INVALID_ARGUMENT',
-      `--format ${format}: specify value, key-value, json, or a template with % tokens`,
+      `--format ${format}: specify value, key-value, json, csv, or a template with % tokens`,
     );
   }
   return (record, index) => Buffer.concat(pieces.map((piece) => piece(record, index)));

@@ -19,6 +19,8 @@ export interface ConsumeOptions extends DecodingOptions {
   readonly exit: boolean;
   readonly idle?: string;
   readonly format: string;
+  /** The fields of a CSV report. */
+  readonly columns?: string;
   /** Overrides `format`. The caller is then responsible for reporting the record count. */
   readonly formatter?: ReturnType<typeof recordFormatter>;
   readonly unpack: readonly string[];
@@ -87,6 +89,7 @@ function checkGroupOptions({ options, partitions, range }: ReadSettings): void {
 /** Whether the output goes to a person who has not asked for raw bytes. */
 export function isForReading(options: ConsumeOptions, isTerminal: boolean): boolean {
   const { decode, format } = options;
-  const wantsBytes = options.json || options.unpack.length > 0 || /^json$|\{(hex|base64|json|big32)\}|%R/.test(format);
+  const wantsBytes =
+    options.json || options.unpack.length > 0 || /^(json|csv)$|\{(hex|base64|json|big32)\}|%R/.test(format);
   return isTerminal && options.output === '-' && !wantsBytes && decode !== false;
 }

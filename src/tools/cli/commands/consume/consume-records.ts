@@ -58,9 +58,9 @@ async function openDecoding(options: ConsumeOptions): Promise<Decoding | undefin
 
 /** JSON, pipes and files get the stored bytes by default, so that their content does not depend on a reachable registry. */
 export function decodedOutput(options: ConsumeOptions, isTerminal: boolean): DecodedOutput {
-  const { decode, registry, schemaFile, keySchemaFile } = options;
+  const { decode, columns, registry, schemaFile, keySchemaFile } = options;
   if (decode === false) return 'off';
-  if (decode || registry !== undefined || schemaFile.length + keySchemaFile.length > 0) return 'asked';
+  if (decode || (columns ?? registry) !== undefined || schemaFile.length + keySchemaFile.length > 0) return 'asked';
   return isForReading(options, isTerminal) ? 'offered' : 'off';
 }
 

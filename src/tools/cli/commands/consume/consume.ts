@@ -12,11 +12,15 @@ Offsets:
                    @1795161433842 (epoch milliseconds, or seconds with 9 or 10 digits), @-1h (one hour ago)
   FROM:UNTIL       a range that excludes UNTIL; FROM: ends at the current end of the log, :UNTIL begins at the start
 
-Formats: value, key-value, json, or a template with
+Formats: value, key-value, json, csv, or a template with
   %t topic   %p partition   %o offset   %k key   %v value   %T timestamp (ms)   %h headers (name=value,...)
   %K key size   %S value size   %H number of headers   %e leader epoch   %i number of the printed record, from 1   %% percent
   %k{hex} %v{base64} %v{json} %T{iso} %h{json}   \\n \\r \\t \\0 \\x1f \\\\
   %s is the same as %v, and %R is the value size as 4 bytes, as in kcat.
+
+CSV: --format csv writes whole records, like the web console's export. --columns writes a report of decoded fields instead:
+key, value, partition, offset, timestamp, or a path such as value.customer.name, key.id or headers.trace; total is short for
+value.total. Formulas, long digit strings and digits with leading zeros get an apostrophe, so that spreadsheets keep them as text.
 
 Binary keys and values: --unpack 'key=i' --unpack 'value=>q s' decodes integers, like kcat -s. b B h H i I q Q are integers
 of 1, 2, 4 and 8 bytes (uppercase: unsigned), c is a character, s the remaining bytes, $ the end, > big-endian (default),
@@ -31,15 +35,16 @@ Searches:
 If nothing matches, a note on standard error says how the search was interpreted.
 
 In a terminal, schema-encoded records and internal topics are shown as JSON, and JSON escapes as characters.
-Pipes, files and --json receive the raw bytes unless you pass --decode, --registry or a schema file. --search and --filter
-always match against decoded records. So does --grep, unless you pass --no-decode; it matches ü even if the JSON escapes it
-as \\u00fc.
+Pipes, files and --json receive the raw bytes unless you pass --decode, --columns, --registry or a schema file. --search and
+--filter always match against decoded records. So does --grep, unless you pass --no-decode; it matches ü even if the JSON
+escapes it as \\u00fc.
 
 Examples:
   sluice consume orders --tail 20
   sluice consume orders --offset start --exit --json | jq .value
   sluice consume orders --offset @-1h:@-30m --grep-key '^eu-' --format '%T{iso} %k %v\\n'
   sluice consume orders --offset start --decode --filter 'value.orderId == 4711'
+  sluice consume orders --offset start --exit --columns key,timestamp,value.total --output orders.csv
   sluice consume 'eu-.*' --regex --group billing --max 100`;
 
 export function addConsumeCommand(program: Command): void {
@@ -67,7 +72,12 @@ export function addConsumeCommand(program: Command): void {
       false,
     )
     .option('--idle <duration>', 'stop if no record arrives within this duration; fail if records remain unread')
-    .option('-f, --format <format>', 'output format: value, key-value, json, or a template (see Formats)', 'value')
+    .option('-f, --format <format>', 'output format: value, key-value, json, csv, or a template (see Formats)', 'value')
+    .addOption(
+      new Option('--columns <fields>', 'write a CSV report with one column for each of these fields (see CSV)')
+        .implies({ format: 'csv' })
+        .conflicts('json'),
+    )
     .option(
       '-s, --unpack <[key|value=]format>',
       'decode binary integers in keys and values (see Binary keys and values; repeatable)',

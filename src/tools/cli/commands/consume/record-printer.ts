@@ -4,8 +4,10 @@ import { isUtf8 } from 'node:buffer';
 import type { ConsumedRecord } from '../../../../client/consumer/fetching/fetched-batch.ts';
 import { onAbort } from '../../../../common/base/scheduling/waiting.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
+import { CSV_HEADER } from '../../../inspect/record-text/csv-line.ts';
+import { CsvReport } from '../../../inspect/record-text/csv-report.ts';
 import { readableJson } from '../../../inspect/record-text/json-escapes.ts';
-import { wholeNumber } from '../../input/arguments.ts';
+import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { recordFilter } from '../../input/record-filter.ts';
 import { printMessage, printWarning } from '../../output/output.ts';
 import { recordFormatter } from '../../output/record-format.ts';
@@ -26,6 +28,9 @@ export class RecordPrinter {
   #hasExplained = false;
   /** Cleared after the first warning. */
   #ambiguousNulls: readonly ('key' | 'value')[];
+  /** Waits for the first record or a successful end, so that a failed command does not replace the output file. */
+  #header: Buffer | undefined;
+  readonly #report: CsvReport | undefined;
   readonly #options: ConsumeOptions;
   readonly #showsCharacters: boolean;
   readonly #format: ReturnType<typeof recordFormatter>;
@@ -39,7 +44,14 @@ export class RecordPrinter {
     this.#showsCharacters = options.formatter === undefined && isForReading(options, process.stdout.isTTY === true);
     this.#decoding = decoding;
     this.max = options.max === undefined ? Number.POSITIVE_INFINITY : wholeNumber('--max', options.max);
-    this.#format = options.formatter ?? recordFormatter(options.json ? 'json' : options.format);
+    const format = options.json ? 'json' : options.format;
+    const report = options.columns === undefined ? undefined : new CsvReport(options.columns);
+    if (report !== undefined && format !== 'csv') throw invalidArgument('--format', format, '--columns requires csv');
+    this.#report = report;
+    this.#header = format === 'csv' ? Buffer.from(report?.header ?? CSV_HEADER) : undefined;
+    this.#format = report
+      ? (record) => Buffer.from(report.line(record))
+      : (options.formatter ?? recordFormatter(format));
     this.#ambiguousNulls = options.json ? [] : ambiguousNulls(options.format);
     this.#filter = recordFilter(options);
     this.#unpack = recordUnpacker(options.unpack);
@@ -62,9 +74,9 @@ export class RecordPrinter {
   #write(record: UnpackedRecord | undefined): Promise<boolean> | boolean {
     if (record === undefined || (this.#filter !== undefined && !this.#filter(record))) return true;
     if (this.#ambiguousNulls.length > 0) this.#warnAboutNull(record);
-    const written = this.#writer.write(
-      this.#format(this.#showsCharacters ? withCharacters(record) : record, this.count),
-    );
+    const line = this.#format(this.#showsCharacters ? withCharacters(record) : record, this.count);
+    const written = this.#writer.write(this.#header === undefined ? line : Buffer.concat([this.#header, line]));
+    this.#header = undefined;
     const more = ++this.count < this.max;
     return written === undefined ? more : written.then(() => more);
   }
@@ -110,8 +122,12 @@ export class RecordPrinter {
     return this.#writer.flush();
   }
 
-  close(): Promise<void> {
-    return this.#writer.close();
+  async close(): Promise<void> {
+    if (this.#header !== undefined) await this.#writer.write(this.#header);
+    await this.#writer.close();
+    const unseen = this.count === 0 ? [] : (this.#report?.unseenColumns ?? []);
+    if (unseen.length > 0)
+      printWarning(`these columns are empty, because no record has the field: ${unseen.join(', ')}`);
   }
 }
 

@@ -1,60 +1,16 @@
-/**
- * Lossless conversion between records and spreadsheet-safe CSV.
- *
- * Spreadsheets evaluate cells that start with characters such as = and +. A leading apostrophe prevents that and marks
- * the rest of the cell as literal text. It also escapes text that would otherwise have a special meaning here:
- * `base64:...` for binary data, and `null` for a null value.
- */
-import { isUtf8 } from 'node:buffer';
-import type { ConsumedRecord } from '../../../../client/consumer/fetching/fetched-batch.ts';
+/** Reads the records that `csvLine` writes. */
 import { type Int64, parseInt64 } from '../../../../common/base/bytes/int64.ts';
 import { CsvRows } from '../../../../common/base/text/csv-rows.ts';
 import { wholeNumberFromJson } from '../../../../common/base/text/json-number.ts';
 import { parseDate } from '../../../../common/base/text/parse-date.ts';
 import { badInput, type InputRecord } from '../../../inspect/record-text/input-record.ts';
-import { jsonHeaders } from '../../../inspect/record-text/json-line.ts';
 import { bytesFromBase64, headersFromJson } from '../../../inspect/record-text/json-record.ts';
 
 const COLUMNS = ['partition', 'offset', 'timestamp', 'key', 'value', 'headers'] as const;
 type Column = (typeof COLUMNS)[number];
 
-/** The first line. Excel recognizes UTF-8 by the byte-order mark. */
-export const CSV_HEADER = `\ufeff${COLUMNS.join(',')}\r\n`;
-
-/** Includes the full-width forms of = + - @, which begin a formula in some locales. */
-const NEEDS_APOSTROPHE = /^(?:['=+\-@\t\r\n\uff1d\uff0b\uff0d\uff20]|base64:|null$)/;
-const NEEDS_QUOTES = /[",;\r\n\t]|^\s|\s$/;
 const BASE64 = 'base64:';
 const NULL = 'null';
-/** Later dates need more than four digits for the year. */
-const MAX_DATE_MS = 253_402_300_799_999;
-
-export function csvLine({ partition, offset, timestamp, exactTimestamp, key, value, headers }: ConsumedRecord): string {
-  const cells = [
-    String(partition),
-    String(offset),
-    timeCell(exactTimestamp ?? timestamp),
-    key === null ? '' : key.length === 0 ? "'" : bytesCell(key),
-    value === null ? NULL : bytesCell(value),
-    headers.length === 0 ? '' : JSON.stringify(jsonHeaders(headers)),
-  ];
-  return `${cells.map(quoted).join(',')}\r\n`;
-}
-
-function timeCell(timestamp: Int64): string {
-  if (timestamp < 0) return '';
-  return timestamp > MAX_DATE_MS ? String(timestamp) : new Date(Number(timestamp)).toISOString();
-}
-
-function bytesCell(bytes: Buffer): string {
-  if (!isUtf8(bytes)) return `${BASE64}${bytes.toString('base64')}`;
-  const text = bytes.toString('utf8');
-  return NEEDS_APOSTROPHE.test(text) ? `'${text}` : text;
-}
-
-function quoted(cell: string): string {
-  return NEEDS_QUOTES.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
-}
 
 /** Parses the rows of a CSV file. The first row contains the column names. */
 export class CsvParser {

@@ -14,10 +14,11 @@ import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
 import { Download } from '../../../../server/http/responses.ts';
 import { choiceParameter, numberParameter } from '../../../../server/http/validation.ts';
+import { CSV_HEADER, csvLine } from '../../../inspect/record-text/csv-line.ts';
+import { CsvReport } from '../../../inspect/record-text/csv-report.ts';
 import type { BrowsedRecord, ChosenDecoder, ErrorResponse, RecordsEvent } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
-import { CSV_HEADER, csvLine } from './csv.ts';
 import { IMPORT_FORMATS, importRecords } from './import-records.ts';
 import { produceRecords } from './produce-records.ts';
 import { browsedRecord, decodedRecord, recordLine } from './record-data.ts';
@@ -98,23 +99,42 @@ async function exportRecords(request: ApiRequest): Promise<Download> {
       remedy: `Export at most ${MAX_SORTED_RECORDS} records, or export from a start time instead.`,
     });
   }
-  const render = (record: ConsumedRecord, decoded: Decoded | undefined): string =>
-    format === 'csv' ? csvLine(decodedRecord(record, decoded)) : recordLine(record, decoded).toString();
-  const isDecoded = query.get('decode') === '1';
+  const columns = query.get('columns');
+  if (columns && format !== 'csv') throw invalidRequest('columns requires format=csv');
+  const report = columns ? new CsvReport(columns) : undefined;
+  const render = (record: ConsumedRecord, decoded: Decoded | undefined): string => {
+    if (report !== undefined) return report.line(decodedRecord(record, decoded));
+    return format === 'csv' ? csvLine(decodedRecord(record, decoded)) : recordLine(record, decoded).toString();
+  };
+  const isDecoded = query.get('decode') === '1' || report !== undefined;
   const search = await searchOf(
     request,
     { limit, isLive: false, from, maxChars: isDecoded ? Infinity : 0 },
     (record, _, decoded) => render(record, isDecoded ? decoded : undefined),
   );
   const contentType = format === 'csv' ? 'text/csv; charset=utf-8' : 'application/x-ndjson; charset=utf-8';
-  const header = format === 'csv' ? CSV_HEADER : '';
+  const header = format === 'csv' ? (report?.header ?? CSV_HEADER) : '';
   if (query.get('aborted') === 'show')
     return new Download(contentType, exportedLines(search, header), `${search.topic}.${format}`);
   // The name of the file and its last line are all that a download can show to the user.
   const { ends, cutShort } = await committedEnds(search);
-  const footer = cutShort.length === 0 ? '' : incompleteLine(cutShort);
-  const lines = exportedLines({ ...search, hidesAborted: true, ends }, header, footer);
+  const committed = { ...search, hidesAborted: true, ends };
+  const footer = cutShort.length === 0 || (await reachesLimit(committed)) ? '' : incompleteLine(cutShort);
+  const lines = exportedLines(committed, header, footer);
   return new Download(contentType, lines, `${search.topic}${footer === '' ? '' : '.incomplete'}.${format}`);
+}
+
+/**
+ * Counts in a pass of its own, because the name of the file is sent before the records. An export of the newest records
+ * is never complete while a transaction hides them.
+ */
+async function reachesLimit(search: RecordSearch<string>): Promise<boolean> {
+  if (search.limit === Infinity || search.start.base.at === 'newest') return false;
+  let count = 0;
+  for await (const event of runCountedSearch({ ...search, render: () => '' })) {
+    if (event.type === 'records') count += event.records.length;
+  }
+  return count >= search.limit;
 }
 
 /** One quoted CSV cell, which no format takes for a record. */
