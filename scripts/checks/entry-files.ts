@@ -12,8 +12,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     codec/interpret state/*`,
   'common/records': `* compression/codec-numbers compression/codecs`,
   'common/schemas': `check-payloads decimal exact-json format formats framing limits mentions rules avro/avro-format
-    avro/logical-types avro/types cel/condition json-schema/json-schema protobuf/generated-code protobuf/model
-    protobuf/protobuf-format protobuf/well-known`,
+    avro/logical-types avro/types cel/condition cel/times json-schema/json-schema protobuf/generated-code
+    protobuf/model protobuf/protobuf-format protobuf/well-known`,
   'common/security': `* oauth/* quotas/* sasl/* tls/certificate-authority tls/distinguished-name
     tls/principal-mapping tls/stores tls/tls-options`,
   'client/admin': `*`,
@@ -116,7 +116,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     checks/clock-checks checks/findings checks/group-checks checks/incidents checks/queue-checks checks/tier-checks
     cluster/* field-filter/field-filter lag/lag-times lag/stuck-groups record-text/input-record
     record-text/json-escapes record-text/json-line record-text/json-record views/group views/queue views/quotas
-    views/reassignment-throughput views/reassignment-progress
+    views/reassignment-throughput views/reassignment-progress record-text/csv-line record-text/csv-report
     views/transaction plans/* record-text/is-text search/*`,
   'tools/repair': `*`,
 };

@@ -22,7 +22,9 @@ export function parseDate(text: string): Timestamp | undefined {
   if (afterTime !== '' && (zone === null || (time === null && zone[1] === undefined))) return undefined;
   const [year, month, day] = [Number(date[1]), Number(date[2]), Number(date[3] ?? 1)];
   const [hour, minute, second] = [1, 2, 3].map((at) => Number(time?.[at] ?? 0)) as [number, number, number];
-  const midnight = new Date(Date.UTC(year, month - 1, day));
+  const midnight = new Date(0);
+  // `Date.UTC` would take the year 1 for 1901.
+  midnight.setUTCFullYear(year, month - 1, day);
   const isDay = midnight.getUTCMonth() === month - 1 && midnight.getUTCDate() === day;
   const [zoneHours, zoneMinutes] = [Number(zone?.[3] ?? 0), Number(zone?.[4] ?? 0)];
   const milliseconds = Number((time?.[4] ?? '').slice(0, 3).padEnd(3, '0'));

@@ -2,6 +2,7 @@
  * Converts values for CEL rules, which see a union value without its branch name, and bytes as bytes instead of base64.
  */
 import { withMaps } from '../cel/condition.ts';
+import { timeOf } from '../cel/times.ts';
 import type { JsonObject, JsonValue } from '../exact-json.ts';
 import { logicalTypeOf } from './logical-types.ts';
 import type { AvroType } from './types.ts';
@@ -9,6 +10,8 @@ import { layoutOf, shapeOfValue } from './unions.ts';
 
 /** `json` comes from `decodeJson`. */
 export function ruleValueOf(type: AvroType, json: JsonValue): unknown {
+  const quantity = logicalTypeOf(type)?.quantity;
+  if (quantity === 'timestamp' || quantity === 'date') return timeOf(json) ?? json;
   if (logicalTypeOf(type) !== undefined) return withMaps(json);
   const members = json as JsonObject;
   switch (type.kind) {

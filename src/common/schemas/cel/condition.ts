@@ -5,7 +5,8 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { loadPackage } from '../../base/process/load-package.ts';
 import { Decimal } from '../decimal.ts';
 import { ExactNumber, isJsonObject, type JsonValue } from '../exact-json.ts';
-import { calculate, checkComparable, compare, forLibrary, sizeOf } from './operators.ts';
+import { calculate, checkComparable, compare, compareJson, forLibrary, sizeOf } from './operators.ts';
+import { convertTime, Time, timePart } from './times.ts';
 import { invalidCondition, type Source, type Translation, translate } from './translate.ts';
 
 const MAX_EXPRESSION_LENGTH = 4096;
@@ -14,6 +15,8 @@ const MAX_EXPRESSION_DEPTH = 100;
 const MAX_STEPS = 2_000_000;
 /** The cost in steps of the exception that the library throws for a missing field. */
 const FAILURE_STEPS = 20;
+/** Each conversion to a time zone builds a formatter. */
+const TIME_ZONE_STEPS = 1000;
 
 export class Condition {
   readonly #translation: Translation;
@@ -79,30 +82,42 @@ export class Condition {
     const { numbers, patterns } = this.#translation;
     const environment = new cel.Environment({ homogeneousAggregateLiterals: false, limits: { maxDepth: 1000 } });
     environment.registerType('Decimal', { ctor: Decimal as unknown as new () => Decimal, fields: {} });
+    environment.registerType('Time', { ctor: Time as unknown as new () => Time, fields: {} });
+    const isJson = source.kind === 'filter';
     for (const name of source.variables) environment.registerVariable(name, 'dyn');
     const plain = new cel.Environment({ unlistedVariablesAreDyn: true });
     const otherTypes = new Map(['+', '-'].map((operator) => [operator, plain.parse(`a ${operator} b`)]));
     return environment
       .registerFunction('_number(int): dyn', (index: bigint) => numbers[Number(index)])
       .registerFunction('_compare(string, dyn, dyn): bool', (operator: string, a: unknown, b: unknown) => {
-        if (source.kind === 'rule') checkComparable(operator, a, b);
-        return compare(operator, this.#read(a), operator === 'in' && b instanceof Map ? b : this.#read(b));
+        if (!isJson) checkComparable(operator, a, b);
+        return (isJson ? compareJson : compare)(
+          operator,
+          this.#read(a),
+          operator === 'in' && b instanceof Map ? b : this.#read(b),
+        );
       })
       .registerFunction(
         '_calculate(string, dyn, dyn): dyn',
         (operator: string, a: unknown, b: unknown) =>
-          calculate(operator, this.#read(a), this.#read(b)) ?? otherTypes.get(operator)!({ a, b }),
+          calculate(operator, this.#read(a), this.#read(b), isJson) ?? otherTypes.get(operator)!({ a, b }),
       )
-      .registerFunction('_argument(dyn, string, int): dyn', (value: unknown, name: string, steps: bigint) => {
-        this.#spend(Number(steps));
-        return forLibrary(name === 'size' && typeof value === 'object' ? value : this.#read(value), name);
+      .registerFunction('_argument(dyn, string): dyn', (value: unknown, name: string) =>
+        forLibrary(name === 'size' && typeof value === 'object' ? value : this.#read(value), name),
+      )
+      .registerFunction('_time(string, dyn): dyn', convertTime)
+      .registerFunction('_timePart(string, dyn): int', timePart)
+      .registerFunction('_timePart(string, dyn, dyn): int', (method: string, time: unknown, zone: unknown) => {
+        this.#spend(TIME_ZONE_STEPS);
+        return timePart(method, time, this.#read(zone));
       })
       .registerFunction('_loop(dyn, int): dyn', (items: unknown, steps: bigint) => {
         const count = items instanceof Map ? items.size : Array.isArray(items) ? items.length : 0;
         this.#spend(count * (Number(steps) + FAILURE_STEPS));
         return items;
       })
-      .registerFunction('_matches(dyn, int): bool', (text: unknown, index: bigint) => {
+      .registerFunction('_matches(dyn, int): bool', (value: unknown, index: bigint) => {
+        const text = value instanceof Time ? value.text : value;
         if (typeof text !== 'string') throw new TypeError('Only a string matches a pattern');
         const pattern: Re2.RE2JS = patterns[Number(index)]!;
         this.#spend(1 + (text.length * pattern.programSize()) / 64);

@@ -1,18 +1,22 @@
 /**
  * The operators of conditions. CEL distinguishes int, uint and double, but someone looking at a record sees only
  * numbers, and JSON often carries large ones as strings. So all numbers share one exact type here, and a numeric string
- * is coerced to a number when the other operand is a number.
+ * is coerced to a number when the other operand is a number. Likewise, a string is coerced to a timestamp or a
+ * duration when the other operand is one.
  */
 
 import { isBytes } from '../../base/bytes/is-bytes.ts';
 import { Decimal } from '../decimal.ts';
+import { calculateTime, epochSeconds, Time, timeOf } from './times.ts';
+
+const HAS_TIME_OF_DAY = /^\d{4}-\d\d-\d\d[T ]\d/i;
 
 /** `==`, `!=`, `<`, `<=`, `>`, `>=` and `in`. Throws if the values cannot be ordered. */
 export function compare(operator: string, a: unknown, b: unknown): boolean {
   if (operator === '==') return isEqual(a, b);
   if (operator === '!=') return !isEqual(a, b);
   if (operator === 'in') {
-    if (b instanceof Map) return b.has(a instanceof Decimal ? a.normalized : a);
+    if (b instanceof Map) return b.has(a instanceof Decimal ? a.normalized : a instanceof Time ? String(a) : a);
     if (Array.isArray(b)) return b.some((item) => isEqual(a, item));
     throw new TypeError('"in" needs a list or a map');
   }
@@ -22,9 +26,22 @@ export function compare(operator: string, a: unknown, b: unknown): boolean {
   return operator.startsWith('<') ? order < 0 : order > 0;
 }
 
+/**
+ * Like `compare`, for filters. They see JSON, where times and durations are strings, so two such strings compare by what they
+ * mean. Equality stays exact unless both have a time of day, because `60s` or `2026-03` may well be a key.
+ */
+export function compareJson(operator: string, a: unknown, b: unknown): boolean {
+  if (typeof a !== 'string') return compare(operator, a, b);
+  if (operator === 'in' && Array.isArray(b)) return b.some((item) => compareJson('==', a, item));
+  const isExact =
+    !/[<>]/.test(operator) && !(HAS_TIME_OF_DAY.test(a) && typeof b === 'string' && HAS_TIME_OF_DAY.test(b));
+  return compare(operator, isExact || typeof b !== 'string' ? a : (Time.parse(a) ?? a), b);
+}
+
 /** Throws for a test such as `"PAID" != 0`, which would hold for every record. */
 export function checkComparable(operator: string, a: unknown, b: unknown): void {
-  if (operator === 'in' || a === null || b === null || a?.constructor === b?.constructor) return;
+  if (operator === 'in' || a === null || b === null) return;
+  if (a?.constructor === b?.constructor && !(a instanceof Time)) return;
   if (orderOf(a, b) === undefined) throw new TypeError('The values have different types');
 }
 
@@ -42,23 +59,42 @@ function orderOf(a: unknown, b: unknown): number | undefined {
     const [x, y] = [bytesOf(a), bytesOf(b)];
     return x && y && Buffer.compare(x, y);
   }
-  const convert = a instanceof Date || b instanceof Date ? millisecondsOf : numberOf;
-  const [x, y] = [convert(a), convert(b)];
-  if (x && y) return x.compare(y);
-  return isDuration(a) && isDuration(b) ? Number(a) - Number(b) : undefined;
+  if (a instanceof Time) return orderOfTime(a, b);
+  if (b instanceof Time) {
+    const order = orderOfTime(b, a);
+    return order && -order;
+  }
+  const [x, y] = [numberOf(a), numberOf(b)];
+  return x && y && x.compare(y);
+}
+
+/** A number counts milliseconds since the epoch. Other strings, such as `2026`, are compared with the text of a field. */
+function orderOfTime(time: Time, value: unknown): number | undefined {
+  const other = timeOf(value);
+  if (other?.kind === time.kind) return Number(time.nanos - other.nanos);
+  if (time.text !== undefined && typeof value === 'string') return orderOf(time.text, value);
+  const number = time.kind === 'timestamp' ? numberOf(value) : undefined;
+  return number && time.milliseconds.compare(number);
 }
 
 const CALCULATIONS = { '+': 'plus', '-': 'minus', '*': 'times', '/': 'dividedBy', '%': 'remainder' } as const;
 
-/** Undefined unless the operands are numbers. */
-export function calculate(operator: string, a: unknown, b: unknown): Decimal | undefined {
-  if (operator === '+' && typeof a === 'string' && typeof b === 'string') return undefined;
+/** Undefined unless the operands are numbers or times. With `isJson`, both times may be strings. */
+export function calculate(operator: string, a: unknown, b: unknown, isJson: boolean): unknown {
+  const hasTime = a instanceof Time || b instanceof Time;
+  const areStrings = typeof a === 'string' && typeof b === 'string';
+  const time = hasTime || (isJson && areStrings) ? calculateTime(operator, timeOf(a), timeOf(b)) : undefined;
+  if (time !== undefined) return time;
+  const [first, second] = [a, b].map((each) => (each instanceof Time ? each.text : each));
+  if (operator === '+' && typeof first === 'string' && typeof second === 'string') return first + second;
   const [x, y] = [numberOf(a), numberOf(b)];
   return x && y && x[CALCULATIONS[operator as keyof typeof CALCULATIONS]](y);
 }
 
-/** Converts an argument for one of the library's functions, which do not support `Decimal`. */
+/** Converts an argument for one of the library's functions, which support neither `Decimal` nor `Time`. */
 export function forLibrary(value: unknown, functionName: string): unknown {
+  if (value instanceof Time)
+    return functionName === 'int' && value.kind === 'timestamp' ? epochSeconds(value) : String(value);
   if (!(value instanceof Decimal)) return value;
   return functionName === 'string' ? value.text : (value.toBigInt() ?? value.rounded);
 }
@@ -82,17 +118,7 @@ function numberOf(value: unknown): Decimal | undefined {
   return typeof value === 'bigint' || Number.isFinite(value) ? Decimal.of(value as number | bigint) : undefined;
 }
 
-/** A timestamp can be compared with milliseconds since the epoch and with an ISO 8601 date. */
-function millisecondsOf(value: unknown): Decimal | undefined {
-  if (value instanceof Date) return numberOf(value.getTime());
-  return numberOf(typeof value === 'string' && /^\d{4}-\d\d-\d\d/.test(value) ? Date.parse(value) : value);
-}
-
 function bytesOf(value: unknown): Uint8Array | undefined {
   if (typeof value === 'string') return Buffer.from(value);
   return isBytes(value) ? value : undefined;
-}
-
-function isDuration(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && 'nanos' in value;
 }

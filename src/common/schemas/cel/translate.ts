@@ -10,6 +10,7 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { loadPackage } from '../../base/process/load-package.ts';
 import { nearestName } from '../../base/text/suggest.ts';
 import { Decimal } from '../decimal.ts';
+import { TIME_PARTS, Time } from './times.ts';
 
 export interface Source {
   /** Other clients evaluate rules too, so a rule fails if its result could differ from standard CEL. */
@@ -19,12 +20,9 @@ export interface Source {
 }
 
 const MAX_PATTERN_INSTRUCTIONS = 5000;
-const MAX_DURATION_LENGTH = 40;
-/** The library builds a formatter for each conversion to a time zone. */
-const TIME_ZONE_STEPS = 1000;
 
 const LOOPS = ['all', 'exists', 'exists_one', 'filter', 'map'];
-const TIME_PARTS = ['FullYear', 'Month', 'Date', 'DayOfWeek', 'DayOfYear', 'Hours', 'Minutes', 'Seconds'];
+const TIME_EXAMPLES = { timestamp: '2026-03-01T12:00:00Z', duration: '1h30m' };
 
 /** The functions whose cost is proportional to the size of their arguments, with their allowed argument counts. */
 const FUNCTIONS = arities([['has', 'size', 'int', 'double', 'string', 'bytes', 'bool', 'timestamp', 'duration'], [1]]);
@@ -33,7 +31,7 @@ const METHODS = arities(
   [['startsWith', 'endsWith', 'contains', 'matches', 'split', 'indexOf'], [1]],
   [['substring'], [1, 2]],
   [LOOPS, [2]],
-  [TIME_PARTS.map((part) => `get${part}`), [0, 1]],
+  [Object.keys(TIME_PARTS), [0, 1]],
 );
 
 function arities(...rows: [names: string[], counts: number[]][]): ReadonlyMap<string, number[]> {
@@ -156,8 +154,10 @@ class Translator {
       if (argument.op !== '.') this.#fail(argument.start, 'has() needs a field', 'Write has(value.name).');
       return `_compare("in", "${argument.args[1]}", ${this.write(argument.args[0])})`;
     }
-    if (name === 'duration' && !/^-?(\d+(\.\d+)?(h|m|s|ms))+$/.test(this.#text(argument, MAX_DURATION_LENGTH))) {
-      this.#fail(argument.start, 'this is not a duration', 'Write a duration such as "1h30m".');
+    if (name === 'timestamp' || name === 'duration') {
+      if (argument.op === 'value' && !isTime(name, argument.args))
+        this.#fail(argument.start, `this is not a ${name}`, `Write a ${name} such as "${TIME_EXAMPLES[name]}".`);
+      return `_time("${name}", ${this.write(argument)})`;
     }
     return `dyn(${name}(${this.#argument(argument, name)}))`;
   }
@@ -166,9 +166,10 @@ class Translator {
     this.#checkCall(METHODS, name, args, Math.max(node.start, this.#source.text.indexOf(name, receiver.end)));
     if (LOOPS.includes(name)) return this.#loop(name, receiver, args[0]!, args[1]!);
     if (name === 'matches') return `_matches(${this.write(receiver)}, ${this.#pattern(args[0]!)})`;
-    const steps = name.startsWith('get') && args.length > 0 ? TIME_ZONE_STEPS : 0;
+    if (name in TIME_PARTS)
+      return `_timePart("${name}", ${[receiver, ...args].map((each) => this.write(each)).join(', ')})`;
     const written = args.map((argument) => this.#argument(argument, name)).join(', ');
-    return `${this.#argument(receiver, name, steps)}.${name}(${written})`;
+    return `${this.#argument(receiver, name)}.${name}(${written})`;
   }
 
   #loop(name: string, receiver: ASTNode, variable: ASTNode, body: ASTNode): string {
@@ -181,14 +182,15 @@ class Translator {
     return `_loop(${items}, ${this.#nodeCount - before}).${name}(_${variable.args}, ${written})`;
   }
 
-  #argument(node: ASTNode, functionName: string, steps = 0): string {
-    return `_argument(${this.write(node)}, "${functionName}", ${steps})`;
+  #argument(node: ASTNode, functionName: string): string {
+    return `_argument(${this.write(node)}, "${functionName}")`;
   }
 
   /** The library would use JavaScript's regular expressions, which can take exponential time. */
   #pattern(node: ASTNode): number {
+    if (node.op !== 'value' || typeof node.args !== 'string') return this.#fail(node.start, 'expected text in quotes');
     const { RE2JS } = loadPackage('re2js') as typeof Re2;
-    const text = this.#text(node, Number.POSITIVE_INFINITY);
+    const text = node.args;
     let pattern: Re2.RE2JS;
     try {
       pattern = RE2JS.compile(text);
@@ -199,11 +201,6 @@ class Translator {
       this.#fail(node.start, 'the pattern is too large', 'Use fewer or smaller repetitions.');
     }
     return this.patterns.push(pattern) - 1;
-  }
-
-  #text(node: ASTNode, maxLength: number): string {
-    if (node.op !== 'value' || typeof node.args !== 'string') return this.#fail(node.start, 'expected text in quotes');
-    return node.args.length > maxLength ? this.#fail(node.start, 'the text is too long') : node.args;
   }
 
   #checkCall(known: ReadonlyMap<string, number[]>, name: string, args: ASTNode[], at: number): void {
@@ -221,6 +218,10 @@ class Translator {
   #fail(at: number, problem: string, remedy?: string): never {
     throw invalidCondition(this.#source, problem, at, remedy);
   }
+}
+
+function isTime(kind: string, literal: unknown): boolean {
+  return typeof literal === 'string' ? Time.parse(literal)?.kind === kind : kind === 'timestamp';
 }
 
 function isDouble(node: ASTNode): boolean {

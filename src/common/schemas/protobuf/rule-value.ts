@@ -5,13 +5,15 @@
 
 import { isBytes } from '../../base/bytes/is-bytes.ts';
 import { withMaps } from '../cel/condition.ts';
+import { convertTime, timeOf } from '../cel/times.ts';
 import type { JsonObject, JsonValue } from '../exact-json.ts';
 import { type Field, isMap, type Message } from './model.ts';
 import { hasSpecialJson, isTransparent } from './well-known-values.ts';
 
 /** `json` comes from `decodeJson`, and is undefined if the message is not set. */
 export function ruleValueOf(type: Message, json: JsonValue | undefined): unknown {
-  if (type.fullName === 'google.protobuf.Timestamp') return new Date((json ?? 0) as string | number);
+  if (type.fullName === 'google.protobuf.Timestamp') return convertTime('timestamp', json ?? 0n);
+  if (type.fullName === 'google.protobuf.Duration') return timeOf(json ?? '0s');
   if (hasSpecialJson(type)) return json === undefined && !isTransparent(type) ? undefined : withMaps(json ?? null);
   const present = new Map<string, unknown>();
   for (const field of type.fields) {

@@ -63,6 +63,41 @@ test('numbers compare exactly, whatever their type', () => {
   });
 });
 
+test('times and durations compare as such, in any time zone of the machine', (context) => {
+  const json = JSON.stringify({
+    micros: '2026-03-01T12:00:00.123456+00:00',
+    east: '2026-03-01T13:00:00.123456001+01:00',
+    plain: '2026-03-08 02:30:00',
+    zero: '0001-01-01T00:00:00Z',
+    short: '5s',
+    limit: '30s',
+  });
+  const original = process.env['TZ'];
+  context.after(() => {
+    if (original === undefined) delete process.env['TZ'];
+    else process.env['TZ'] = original;
+  });
+  const cases = {
+    'timestamp(value.micros) > timestamp("2026-01-01T00:00:00Z") && value.micros > timestamp': true,
+    'value.micros > "2026-03-01T12:00:00Z" && value.east < "2026-03-01T12:30:00Z"': true,
+    'value.east - value.micros == duration("1ns") && value.east != value.micros': true,
+    'value.micros == "2026-03-01T12:00:00.123456Z" && value.plain in ["2026-03-08T02:30:00Z"]': true,
+    'timestamp == "2026-03-01T12:00:00" && timestamp(value.plain) == timestamp("2026-03-08T02:30:00Z")': true,
+    'int(timestamp) == 1772366400 && timestamp(1772366400) == timestamp': true,
+    'string(timestamp + duration("1.5s")) == "2026-03-01T12:00:01.5Z"': true,
+    'timestamp(value.plain).getHours("UTC") == 2 && timestamp.getMinutes("Asia/Kolkata") == 30': true,
+    'timestamp.getHours("-08:00") == 4 && timestamp.getDayOfWeek("Pacific/Auckland") == 1': true,
+    'timestamp("2026-07-01").getDayOfYear() == 181 && timestamp(value.zero).getFullYear() == 1': true,
+    'value.short < value.limit && duration(value.short) < duration("1m") && value.limit == duration("0.5m")': true,
+    'value.limit == "0.5m"': false,
+    'timestamp > "2026-02-30"': false,
+  };
+  for (const zone of ['UTC', 'America/New_York', 'Asia/Tokyo']) {
+    process.env['TZ'] = zone;
+    check(cases, { value: { json } });
+  }
+});
+
 test('a missing field or a type mismatch does not match', () => {
   check({
     'value.other == 1': false,
@@ -91,6 +126,8 @@ test('an invalid expression is reported with the error position', () => {
     ['key.contains()', /number of arguments/],
     ['key.matches("(?=a)")', /column 13 /, /RE2/],
     ['key.matches(value.a)', /text in quotes/],
+    ['timestamp > timestamp("03/01/2026")', /not a timestamp/],
+    ['value.a > duration("1d")', /not a duration/],
     ['_number(0) == 1', /no function/],
     ['"text"', /does not evaluate to a boolean/],
     ['', /not valid/],

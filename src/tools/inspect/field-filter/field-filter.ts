@@ -1,6 +1,7 @@
 /** Filters on the fields of records in the Common Expression Language (CEL), such as `value.orderId == 4711`. */
 import { isUtf8 } from 'node:buffer';
 import { Condition, withMaps } from '../../../common/schemas/cel/condition.ts';
+import { Time } from '../../../common/schemas/cel/times.ts';
 import { Decimal } from '../../../common/schemas/decimal.ts';
 import { parseExactJson } from '../../../common/schemas/exact-json.ts';
 import { VARIABLES, withFullFields } from '../search/full-fields.ts';
@@ -63,7 +64,7 @@ const READERS: Record<Variable, (record: FilteredRecord) => unknown> = {
   headers: ({ headers }) => new Map(headers.map(({ key, value }) => [key, value && textOrBytes(value)])),
   partition: ({ partition }) => BigInt(partition),
   offset: ({ offset }) => BigInt(offset),
-  timestamp: ({ timestamp }) => new Date(Number(timestamp)),
+  timestamp: ({ timestamp }) => Time.ofEpochMs(timestamp),
 };
 
 function fieldValue(field: FilteredField): unknown {
