@@ -34,6 +34,21 @@ export function timesOf({ cron, timeZone, everyMs }: Pick<ScheduleEntry, 'cron' 
   return isFixed ? onceInZone(next, timeZone) : next;
 }
 
+/** Throws if valid times probably do not mean what the user intends. Stored schedules are exempt, so that they keep running. */
+export function checkUnambiguous({ cron, timeZone }: Pick<ScheduleEntry, 'cron' | 'timeZone'>): void {
+  // ICU takes BST for Bangladesh, and EST for a zone without daylight saving time.
+  if (timeZone !== null && !/\/|^(?:UTC|GMT)$/i.test(timeZone))
+    throw new Error(`the time zone "${timeZone}" is ambiguous; use UTC, or a name with a slash such as Europe/London`);
+  const fields = cron?.trim().split(/\s+/) ?? [];
+  const dayFields = fields.length === 5 ? [2, 4] : [3, 5];
+  // In EventBridge's six fields, the extra one is the year. Here it is the seconds, which shifts all others.
+  if (fields.some((field, index) => field.includes('?') && !dayFields.includes(index))) {
+    throw new Error(
+      `"${cron}" has a ? outside the day fields; the fields are [SECOND] MINUTE HOUR DAY MONTH WEEKDAY. For an EventBridge expression, remove the year and write weekdays as names`,
+    );
+  }
+}
+
 /** As in Vixie cron, a pattern has fixed times if none of its time-of-day fields contains a wildcard. */
 function hasFixedTimes(cron: string): boolean {
   const fields = cron.trim().split(/\s+/);

@@ -64,6 +64,26 @@ for (const when of [{ everyMs: 2 * MINUTE }, { cron: '*/2 * * * *' }]) {
     }));
 }
 
+it('accepts ? in the day fields, and UTC and GMT as time zones', () =>
+  withLedger({}, async (queue) => {
+    for (const cron of ['30 3 1 * ?', '30 3 ? * MON', '0 30 3 1 * ?', '0 30 3 ? * MON *', '@daily'])
+      for (const timeZone of ['UTC', 'gmt', 'Etc/GMT+1']) assert.equal(declare(queue, { cron, timeZone }), undefined);
+  }));
+
+it('runs a stored schedule with ambiguous times, and accepts it again until its times change', () =>
+  withLedger({}, async (queue) => {
+    queue.clock.jumpWall(Date.parse('2027-01-05T02:00Z') - queue.clock.wallMs());
+    const when = { cron: '0 0 9 * ? *', timeZone: 'BST' };
+    const stored = { name: 's', everyMs: 0, owner: null, skipIfUnfinished: false, record: queue.batchOf([{}]) };
+    queue.ledger.schedules.apply({ ...stored, ...when, lastMs: queue.clock.wallMs(), lastOffset: -1 });
+    assert.equal(declare(queue, { ...when, skipIfUnfinished: true }), undefined);
+    await queue.pass(MINUTE);
+    await queue.reload();
+    await queue.pass(61 * MINUTE);
+    assert.deepEqual(timesOfJobs(queue), ['03:00']);
+    assert.match(declare(queue, { ...when, cron: '0 10 * * *' })!, /ambiguous/);
+  }));
+
 it('rejects invalid schedules, and client batches that pose as scheduled jobs', () =>
   withLedger({}, async (queue) => {
     for (const [when, problem] of [
@@ -72,6 +92,11 @@ it('rejects invalid schedules, and client batches that pose as scheduled jobs', 
       [{ cron: '2030-01-01T00:00:00' }, /pattern/],
       [{ cron: '0 0 30 2 *' }, /does not match any future time/],
       [{ cron: '* * * * *', timeZone: 'Mars/Olympus' }, /time zone/],
+      [{ cron: '0 9 * * *', timeZone: 'BST' }, /"BST" is ambiguous/],
+      [{ cron: '0 9 * * *', timeZone: '+01:00' }, /is ambiguous/],
+      [{ cron: '30 3 1 * ? *' }, /outside the day fields/],
+      [{ cron: '0 12 ? * MON *' }, /outside the day fields/],
+      [{ cron: '? 12 * * *' }, /outside the day fields/],
       [{ everyMs: 100, record: Buffer.alloc(70) }, /batch/],
     ] as const) {
       assert.match(declare(queue, when) ?? '', problem);
