@@ -79,7 +79,8 @@ TLS and authentication settings come from the first of the following sources tha
 
 The properties file can be a Java \`client.properties\` file or a librdkafka or kcat configuration file (with
 \`sasl.mechanisms\`, \`sasl.username\`, \`ssl.ca.location\` and so on). In librdkafka and kcat files, backslashes are treated
-literally. Commands read only the broker addresses and the TLS and SASL settings from the file. Unsupported security
+literally. Commands read only the broker addresses, the TLS and SASL settings and the
+[schema registry settings](#sluice-schemas-list) from the file. Unsupported security
 settings, such as a Java class, Kerberos or an OpenSSL engine, cause an error that identifies the setting. A password is
 also rejected if it is an unresolved placeholder such as \`\${env:PASSWORD}\`.
 

@@ -1,6 +1,7 @@
 /** The schema registry on three brokers with TLS, SASL and ACLs. */
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Acl } from '../../../src/client/admin/acls.ts';
 import { Client } from '../../../src/client/public/client.ts';
@@ -8,9 +9,11 @@ import { until } from '../../../src/common/base/until.test-support.ts';
 import { writeSchemaId } from '../../../src/common/schemas/framing.ts';
 import type { BrokerServices } from '../../../src/server/broker/services.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
+import { readSchemaSources } from '../../../src/tools/cli/commands/console/schema-sources.ts';
 import { basic, recordSchema, registryAt } from '../../harness/protocol/registry-requests.ts';
 import { TestAuthority } from '../../harness/security/certificates.ts';
 import { InProcessNodes } from '../../harness/sluice/in-process-nodes.ts';
+import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 
 const JAAS =
   'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret" user_admin="secret";';
@@ -179,4 +182,25 @@ test('producers use schemas that they have just registered through another broke
       await assert.rejects(producer.send({ topic: 'orders', partition, value: 'text' }), /has no schema id/);
     }),
   );
+});
+
+test('a client properties file can name the built-in registry', async () => {
+  const commandConfig = join(home, 'client.properties');
+  const list = async (...lines: string[]) => {
+    const settings = [
+      `bootstrap.servers=${nodes.address(1)}`,
+      'security.protocol=SASL_SSL',
+      `ssl.ca.location=${authority.path('ca.crt')}`,
+      'sasl.mechanism=PLAIN\nsasl.username=admin\nsasl.password=secret',
+      `schema.registry.url=${nodes.running.map(({ schemaRegistryUrl }) => schemaRegistryUrl).join()}`,
+    ];
+    writeFileSync(commandConfig, [...settings, ...lines].join('\n'));
+    return (await new SluiceCommand().run(['schemas', 'list', '--command-config', commandConfig])).code;
+  };
+  const trust = `schema.registry.ssl.truststore.location=${authority.path('ca.crt')}`;
+  assert.equal(await list(), 0);
+  assert.equal(await list(trust, 'basic.auth.user.info=admin:wrong'), 1);
+  assert.equal(await list(trust, 'basic.auth.credentials.source=SASL_INHERIT'), 0);
+  const options = { commandConfig, json: false, registryLogin: false, schemaFile: [], keySchemaFile: [] };
+  assert.equal((await readSchemaSources(options)).registry, undefined, "the console keeps each user's permissions");
 });

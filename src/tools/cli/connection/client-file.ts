@@ -3,6 +3,7 @@
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import { ConfigProviders, type Environment } from '../../../server/config/config-providers.ts';
 import { decodeProperties, type Property, parseProperties } from '../../../server/config/properties-file.ts';
+import { hasReader } from '../../../server/system/files/byte-sink.ts';
 import { disk } from '../../../server/system/files/disk.ts';
 import { type ClientProperties, invalidSetting, isSecuritySetting } from './client-settings.ts';
 
@@ -14,19 +15,20 @@ const ONLY_LIBRDKAFKA =
 const STRAY_BACKSLASH = /^(?:[^\\]|\\[\\=: #!u])*\\[^\\=: #!u]/;
 
 /**
- * Resolves config provider references in security and address settings, and in those listed in `alsoUsed`. Throws
+ * Resolves config provider references in security and address settings, and in those that `alsoUsed` selects. Throws
  * CONFIG_UNREADABLE or INVALID_CONFIG.
  */
 export function readClientProperties(
   path: string,
   environment: Environment = process.env,
-  alsoUsed: readonly string[] = [],
+  alsoUsed: readonly string[] | ((name: string) => boolean) = [],
 ): ClientProperties {
   const written = parseClientFile(readFile(path), path);
   const properties = new Map(written.map(({ name, value }) => [name, value.trim()]));
   const providers = new ConfigProviders(new Map(properties), environment);
+  const isUsed = typeof alsoUsed === 'function' ? alsoUsed : (name: string) => alsoUsed.includes(name);
   for (const { name, value, line, malformed } of new Map(written.map((each) => [each.name, each])).values()) {
-    if (!isSecuritySetting(name) && !ADDRESS_SETTINGS.includes(name) && !alsoUsed.includes(name)) continue;
+    if (!isSecuritySetting(name) && !ADDRESS_SETTINGS.includes(name) && !isUsed(name)) continue;
     if (malformed !== undefined) throw invalidSetting(`${path}:${line}`, name, `needs ${malformed}`);
     // Treat every value as a secret, so that an unresolved reference is an error.
     const resolved = providers.resolve(value, { isSecret: true });
@@ -36,9 +38,14 @@ export function readClientProperties(
   return properties;
 }
 
+/** A command reads the file for the registry and for the brokers, but a pipe, as in `<(...)`, can be read only once. */
+const pipedTexts = new Map<string, string>();
+
 function readFile(path: string): string {
   try {
-    return decodeProperties(disk.readFile(path), path);
+    const text = pipedTexts.get(path) ?? decodeProperties(disk.readFile(path), path);
+    if (hasReader(path)) pipedTexts.set(path, text);
+    return text;
   } catch (error) {
     if (error instanceof SluiceError) throw error;
     throw new SluiceError('CONFIG_UNREADABLE', `${path} cannot be read: ${messageOf(error)}`, { cause: error });

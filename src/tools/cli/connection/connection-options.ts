@@ -29,7 +29,10 @@ export function addClientOptions(command: Command): Command {
     .option('-b, --brokers <list>', 'bootstrap broker addresses, as HOST:PORT,...')
     .addOption(bootstrapServerOption())
     .option('--profile <profile>', 'use the brokers and credentials from this profile (see sluice profile)')
-    .option('--command-config <file>', 'Kafka client properties file with broker, TLS and SASL settings')
+    .option(
+      '--command-config <file>',
+      'Kafka client properties file with broker, TLS, SASL and schema registry settings',
+    )
     .option('--cluster-id <id>', 'fail unless the brokers belong to the cluster with this ID')
     .option('--timeout <duration>', 'timeout for each operation, such as 5s (default: 60s)')
     .optionsGroup('Options:');
@@ -47,7 +50,7 @@ export function jsonOption(): Option {
 export function registryOption(): Option {
   return new Option(
     '--registry <url>',
-    "schema registry URLs (default: SLUICE_REGISTRY, or the cluster's built-in registry)",
+    "schema registry URLs (default: SLUICE_REGISTRY, schema.registry.url in the client properties file, or the cluster's built-in registry)",
   );
 }
 

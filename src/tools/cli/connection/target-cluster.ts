@@ -49,6 +49,19 @@ export function targetCluster(options: TargetOptions, environment: Environment =
   return targetAt(bootstrapServers, withDefaults(variables), 'the SLUICE_ variables', environment);
 }
 
+/** The client properties file from which `targetCluster` takes its settings, if any. */
+export function clientFileOf(options: TargetOptions, environment: Environment = process.env): string | undefined {
+  if (options.commandConfig !== undefined) return options.commandConfig;
+  const profile = selectedProfile(options, environment);
+  const path = environment['SLUICE_COMMAND_CONFIG'] || undefined;
+  if (!hasSecurity(profile)) return path;
+  const isOverridden =
+    path !== undefined &&
+    options.profile === undefined &&
+    brokersIn(readClientProperties(path, environment), path) !== undefined;
+  return isOverridden ? path : profile!.commandConfig;
+}
+
 function targetAt(
   brokers: string,
   properties: ClientProperties,

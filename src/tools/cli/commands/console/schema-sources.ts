@@ -6,7 +6,8 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import type { SchemaSources } from '../../../console/api/schemas/user-schemas.ts';
 import type { TopicFiles } from '../../../console/api/schemas/worker-messages.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
-import { namedUrl, registryCredentials } from '../../connection/open-registry.ts';
+import { openCluster } from '../../connection/open-cluster.ts';
+import { builtInRegistryAt, namedRegistry } from '../../connection/open-registry.ts';
 import { invalidArgument } from '../../input/arguments.ts';
 import { readSchemaFiles } from '../../input/schema-files.ts';
 
@@ -18,8 +19,7 @@ export interface SchemaSourceOptions extends RegistryFlags {
 
 /** Reads and validates the files up front, so that errors surface at startup instead of at the first record. */
 export async function readSchemaSources(options: SchemaSourceOptions): Promise<SchemaSources> {
-  const url = namedUrl(options);
-  const registry = url === undefined ? undefined : { url, ...(await registryCredentials('SLUICE_REGISTRY')) };
+  const registry = await externalRegistry(options);
   const addresses = registry === undefined ? [] : registryAddresses(registry);
   if (options.registryLogin && (addresses.length !== 1 || addresses[0]!.auth !== undefined)) {
     throw new SluiceError(
@@ -44,6 +44,14 @@ export async function readSchemaSources(options: SchemaSourceOptions): Promise<S
     }
   }
   return { registry, sharesLogin: options.registryLogin, files };
+}
+
+/** A file may name the built-in registry, which has to keep checking each user's own permissions. */
+async function externalRegistry(options: SchemaSourceOptions): Promise<SchemaSources['registry']> {
+  const named = await namedRegistry(options, !options.registryLogin);
+  if (!named?.isFromFile || options.registryLogin) return named?.registry;
+  await using cluster = await openCluster(options, 'sluice-console');
+  return (await builtInRegistryAt(named.registry.url, cluster, options)) === undefined ? named.registry : undefined;
 }
 
 function pathsByTopic(option: string, values: readonly string[]) {

@@ -9,9 +9,11 @@ import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 import type { DiffOptions } from './diff.ts';
 
 const HELP = `
-Commands use the registry from --registry, then SLUICE_REGISTRY, and otherwise the cluster's built-in registry, which
-accepts your broker credentials. If you specify a registry URL, include USER:PASSWORD@ in it, or set
-SLUICE_REGISTRY_USERNAME and _PASSWORD, or _TOKEN. For TLS, set SLUICE_REGISTRY_CA, _CERT and _KEY to PEM file paths.
+Commands use the registry from --registry, then SLUICE_REGISTRY, then schema.registry.url in the client properties file,
+and otherwise the cluster's built-in registry, which accepts your broker credentials. If you specify a registry URL, include
+USER:PASSWORD@ in it, or set SLUICE_REGISTRY_USERNAME and _PASSWORD, or _TOKEN. For TLS, set SLUICE_REGISTRY_CA, _CERT and
+_KEY to PEM file paths. The file's registry also uses the file's basic.auth.user.info,
+basic.auth.credentials.source=SASL_INHERIT or bearer.auth.token, and its schema.registry.ssl.* settings.
 To refer to a subject in a context, use :.CONTEXT:SUBJECT.`;
 
 const LEVELS = ['BACKWARD', 'FORWARD', 'FULL'].flatMap((level) => [level, `${level}_TRANSITIVE`]).concat('NONE');
