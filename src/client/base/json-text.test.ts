@@ -65,7 +65,14 @@ test('whatever else JSON.stringify accepts is written and read as by the built-i
     fc.constantFrom(undefined, null, true, '\ufffd', '\ud800', () => 1, Object('a'), new URL('file:///a')),
     fc.constant(Object.assign(new Error('failed'), { toJSON: (name: string) => name })),
   );
-  const value = fc.anything({ values: [leaf, leaf.map((each) => new Box(each))], withNullPrototype: true });
+  // A Date that `toJSON` returns would be written as {}, and is rejected.
+  const converted = leaf
+    .filter((each) => !(each instanceof Date || each instanceof URL || each instanceof Error))
+    .map((each) => ({ toJSON: () => each }));
+  const value = fc.anything({
+    values: [leaf, leaf.map((each) => new Box(each)), converted, converted.map((each) => ({ toJSON: () => [each] }))],
+    withNullPrototype: true,
+  });
   fc.assert(
     fc.property(value, (content) => {
       const text = JSON.stringify([content]);
@@ -137,6 +144,9 @@ test('toJSON is called once, even that of a bigint, and a cycle is an error', (c
   const toJSON = context.mock.fn(() => 'converted');
   assert.equal(stringifyJson({ price: { toJSON } }), '{"price":"converted"}');
   assert.equal(toJSON.mock.callCount(), 1);
+  const order = Object.freeze({ prices: Object.freeze([{ toJSON }]), id: 1n });
+  assert.equal(stringifyJson(order), '{"prices":["converted"],"id":1}');
+  assert.equal(toJSON.mock.callCount(), 2);
   Object.defineProperty(BigInt.prototype, 'toJSON', { value: toJSON, configurable: true });
   context.after(() => Reflect.deleteProperty(BigInt.prototype, 'toJSON'));
   assert.equal(stringifyJson([1n]), '["converted"]');

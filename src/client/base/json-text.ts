@@ -22,39 +22,78 @@ const KEPT_TYPES: ReadonlySet<string> = new Set(['Object', 'Array', 'String', 'N
 /** A string that consists of a UUID and an integer. */
 const MARKED_INTEGER = /"([\da-f-]{36})(-?\d+)"/g;
 
+type Members = Readonly<Record<string, unknown>>;
+
 /** Throws a TypeError with the path of a part that JSON cannot hold. Like `JSON.stringify`, returns undefined for a function. */
 export function stringifyJson(value: unknown): string {
-  return isOrdinary(value, 0) ? JSON.stringify(value) : stringifyChecked(value);
+  const scan = { isOrdinary: true };
+  const converted = convert(value, '', 0, scan);
+  return scan.isOrdinary ? JSON.stringify(converted) : stringifyChecked(converted);
 }
 
-/** Whether `JSON.stringify` certainly loses nothing. Calls no `toJSON` method, because that would call each one twice. */
-function isOrdinary(value: unknown, depth: number): boolean {
-  if (typeof value === 'number') return Number.isFinite(value);
-  if (typeof value !== 'object') return typeof value !== 'bigint';
-  if (value === null) return true;
-  if (depth > MAX_SCAN_DEPTH) return false;
-  const members = value as Readonly<Record<string, unknown>>;
-  const { toJSON } = members;
-  if (toJSON === Buffer.prototype.toJSON) return true;
-  if (toJSON !== undefined) return toJSON === Date.prototype.toJSON && Number.isFinite(Number(value));
-  if (Array.isArray(value)) {
-    for (let index = 0; index < value.length; index++) if (!isOrdinary(value[index], depth + 1)) return false;
-    return true;
+interface Scan {
+  /** Whether `JSON.stringify` certainly loses nothing. The scan ends at the first doubt. */
+  isOrdinary: boolean;
+}
+
+/** Scans a value, and replaces its parts that have a custom `toJSON` with the results, so that no such method is called twice. */
+function convert(value: unknown, name: string | number, depth: number, scan: Scan): unknown {
+  if (typeof value !== 'object' || value === null) {
+    if (typeof value === 'number' ? !Number.isFinite(value) : typeof value === 'bigint') scan.isOrdinary = false;
+    return value;
   }
-  if (value.constructor !== Object)
-    return typeOf(value) === 'Object' && Object.values(value).every((part) => isOrdinary(part, depth + 1));
+  const { toJSON } = value as Members;
+  if (toJSON === Buffer.prototype.toJSON) return value;
+  if (toJSON === Date.prototype.toJSON) scan.isOrdinary &&= Number.isFinite(Number(value));
+  else if (depth > MAX_SCAN_DEPTH) scan.isOrdinary = false;
+  else if (typeof toJSON === 'function') {
+    const result = toJSON.call(value, String(name));
+    const isInvalidDate = result === null && invalidDateOf(value) !== undefined;
+    if (!isInvalidDate && result?.toJSON === undefined) return convert(result, name, depth + 1, scan);
+    scan.isOrdinary = false;
+    // `JSON.stringify` does not call the `toJSON` of a result.
+    if (!isInvalidDate) return { toJSON: () => result };
+  } else if (toJSON !== undefined) scan.isOrdinary = false;
+  else if (Array.isArray(value)) return convertArray(value, depth + 1, scan);
+  else if (value.constructor === Object || typeOf(value) === 'Object')
+    return convertMembers(value as Members, depth + 1, scan);
+  else scan.isOrdinary = false;
+  return value;
+}
+
+function convertArray(array: readonly unknown[], depth: number, scan: Scan): unknown {
+  let copy: unknown[] | undefined;
+  for (let index = 0; index < array.length && scan.isOrdinary; index++) {
+    const part = array[index];
+    const converted = convert(part, index, depth, scan);
+    if (typeof part !== 'object' || converted === part) continue;
+    copy ??= [...array];
+    copy[index] = converted;
+  }
+  return copy ?? array;
+}
+
+function convertMembers(members: Members, depth: number, scan: Scan): unknown {
+  let copy: Record<string, unknown> | undefined;
   for (const name in members) {
+    if (!scan.isOrdinary) break;
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 optimizes this form away inside for-in, but not Object.hasOwn.
+    if (!Object.prototype.hasOwnProperty.call(members, name)) continue;
     const part = members[name];
-    if (typeof part !== 'string' && !isOrdinary(part, depth + 1)) return false;
+    if (typeof part === 'string') continue;
+    const converted = convert(part, name, depth, scan);
+    if (typeof part !== 'object' || converted === part) continue;
+    copy ??= { ...members };
+    copy[name] = converted;
   }
-  return true;
+  return copy ?? members;
 }
 
 function stringifyChecked(root: unknown): string {
   const paths = new Map<unknown, string>();
   // Node 20 lacks JSON.rawJSON, so the digits of a bigint pass through as a string with a unique marker.
   let marker: string | undefined;
-  const text = JSON.stringify(root, function (this: Readonly<Record<string, unknown>>, name: string, value: unknown) {
+  const text = JSON.stringify(root, function (this: Members, name: string, value: unknown) {
     // `toJSON` has already turned an invalid date into null.
     const loss = value === null ? invalidDateOf(this[name]) : lossOf(value);
     if (loss !== undefined)
