@@ -210,6 +210,8 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
         'On a single node, tagged field 10000 of a record in `__transaction_state` stores the topic ID, partition, first offset and leader epoch of the transaction in each of its partitions. Without this field, a [lost marker](transactions.md#recovery-after-a-power-failure) is not rewritten.',
       'last producer epoch':
         "Tagged field 10001 of a record in `__transaction_state` stores the producer's previous epoch. Without this field, a producer that misses the response with its new epoch is fenced if the coordinator restarts or moves before the retry.",
+      'earliest start':
+        "Tagged field 10000 of a share group member in `__consumer_offsets` records that the member [starts new topics at the earliest offset](groups.md#share-groups-kip-932). The member's next heartbeat restores a missing field.",
       'copied progress':
         'A delivery count of 127 in `__share_group_state` marks an offset range that was written by the job ledger.',
       'local commit':

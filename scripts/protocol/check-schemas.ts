@@ -42,6 +42,8 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
     'a tagged field, which Kafka skips',
   'ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.releasedDelivery: unknown to Kafka':
     'a tagged field, which Kafka skips',
+  'ShareGroupHeartbeatRequest.startsAtEarliest: unknown to Kafka': 'a tagged field, which Kafka skips',
+  'ShareGroupMemberMetadataValue.startsAtEarliest: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ShareFetchRequest.keepsLocks: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ShareFetchRequest.topics.partitions.heldOffsets: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ShareFetchRequest.topics.partitions.acknowledgementBatches.details: unknown to Kafka':

@@ -1,6 +1,6 @@
 /**
- * Starts a share group at the earliest offset, unless it has a position or its own `share.auto.offset.reset`. The brokers
- * default to `latest`, which skips whatever was produced before the group's first fetch. They accept start offsets only
+ * Starts a share group at the earliest offset, unless it has a position or its own `share.auto.offset.reset`. A Sluice
+ * coordinator does that when the heartbeats ask for it. Apache Kafka defaults to `latest`, and accepts start offsets only
  * while the group has no members, so this runs before a consumer joins.
  */
 import { SluiceError } from '../../common/base/errors.ts';
@@ -10,7 +10,9 @@ import { describeConfigs } from '../admin/configs.ts';
 import { allOrThrow } from '../admin/outcome.ts';
 import { Contact } from '../base/contact.ts';
 import { aborted, brokerError, isUnknownTopic } from '../base/errors.ts';
+import { isSluice } from '../cluster/broker-connection.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { findCoordinator } from '../cluster/find-coordinator.ts';
 import { isFinal } from '../cluster/retry-policy.ts';
 import { requireShareGroups } from './broker-support.ts';
 import { startAtEarliest } from './start-at-earliest.ts';
@@ -45,13 +47,15 @@ export function setDefaultStart(cluster: Cluster, subscription: ShareSubscriptio
 }
 
 async function tryToSetStart(cluster: Cluster, { groupId, topics }: ShareSubscription, signal: AbortSignal) {
-  requireShareGroups(await cluster.connection('any'));
-  const config = await findOwnConfig(cluster, groupId, signal);
-  if (config === 'set') return;
+  const coordinator = await cluster.connection(await findCoordinator(cluster, groupId));
+  requireShareGroups(coordinator);
   const existing = (await cluster.fetchMetadata(topics)).topics.filter(
     ({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   );
   if (existing.length === 0) throw brokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${topics.join(', ')}`);
+  if (isSluice(coordinator)) return;
+  const config = await findOwnConfig(cluster, groupId, signal);
+  if (config === 'set') return;
   for (const { name } of existing) {
     if ((await startAtEarliest(cluster, groupId, name!, signal)) && config === 'unknown') {
       cluster.log.warn(

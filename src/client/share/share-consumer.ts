@@ -114,7 +114,7 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
       maxWaitMs,
       maxBytes,
       renewsLocks,
-      setsDefaultStart: true,
+      startsAtEarliest: true,
       limitsRecords: this.#limitsRecords,
     };
     this.#deserializers = {

@@ -32,7 +32,7 @@ export interface FetcherSettings extends Omit<SessionSettings, 'memberId' | 'con
   readonly topics: readonly string[];
   readonly renewsLocks: boolean;
   /** See `setDefaultStart`. A queue has set up its group already. */
-  readonly setsDefaultStart?: boolean;
+  readonly startsAtEarliest?: boolean;
 }
 
 export interface RecordReceiver {

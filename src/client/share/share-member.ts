@@ -28,7 +28,7 @@ export interface MemberSettings {
   readonly memberId: string;
   readonly connectionName: string;
   readonly topics: readonly string[];
-  readonly setsDefaultStart?: boolean;
+  readonly startsAtEarliest?: boolean;
 }
 
 const JOIN = 0;
@@ -72,7 +72,7 @@ export class ShareMember {
   async run(onAssignment: (assignment: Assignment) => void): Promise<void> {
     const { options, dependencies } = this.#cluster;
     const signals = [this.#stop.signal, this.#cluster.closing];
-    if (this.#settings.setsDefaultStart) {
+    if (this.#settings.startsAtEarliest) {
       await setDefaultStart(this.#cluster, this.#settings, this.#stop.signal).catch((error: unknown) => {
         if (!signals.some(({ aborted }) => aborted)) throw error;
       });
@@ -103,11 +103,11 @@ export class ShareMember {
 
   /** Resolves to undefined if the heartbeat must be retried. */
   async #sendHeartbeat(isFull: boolean): Promise<Response | undefined> {
-    const { groupId, memberId, topics } = this.#settings;
+    const { groupId, memberId, topics, startsAtEarliest } = this.#settings;
     const body = (connection: BrokerConnection) => {
       requireShareGroups(connection);
       const subscribedTopicNames = isFull || this.#epoch === JOIN ? topics : null;
-      return { groupId, memberId, memberEpoch: this.#epoch, subscribedTopicNames };
+      return { groupId, memberId, memberEpoch: this.#epoch, subscribedTopicNames, startsAtEarliest };
     };
     let response: Response;
     try {

@@ -164,6 +164,7 @@ export const SLUICE_STATE = {
     ['end of a pause', 'coordinator', 'tagged field', 'a6113bd7', 'backups', 'accepted', 'never', 'never', 'dropped'],
     ['transaction positions', 'coordinator', 'tagged field', '27687cb0', 'neither', 'accepted', 'never', 'never', 'dropped'],
     ['last producer epoch', 'coordinator', 'tagged field', 'next', 'neither', 'accepted', 'never', 'never', 'dropped'],
+    ['earliest start', 'coordinator', 'tagged field', 'next', 'neither', 'accepted', 'never', 'never', 'dropped'],
     ['copied progress', 'queues', 'special value', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
     ['local commit', 'mirror', 'special value', '2df36557', 'neither', 'never', 'never', 'never', 'kept'],
     ['conditional deletion', 'tier', 'special value', 'a6113bd7', 'neither', 'never', 'never', 'never', 'kept'],

@@ -176,6 +176,7 @@ export const WALKS: Walks = {
     'end of a pause': [ABSENT, IN_RECORD, IN_RECORD],
     'transaction positions': [ABSENT, IN_RECORD, IN_RECORD],
     'last producer epoch': [ABSENT, IN_RECORD, IN_RECORD],
+    'earliest start': [ABSENT, IN_RECORD, IN_RECORD],
     'backfill time': [ABSENT, IN_RECORD, IN_RECORD],
     'copied progress': IN_KAFKAS,
     'local commit': IN_KAFKAS,

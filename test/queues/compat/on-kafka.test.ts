@@ -27,6 +27,15 @@ test('the queue client works with Apache Kafka, and rejects Sluice-only features
   );
   await Promise.all(scenarios);
 
+  await context.test('a new share group starts at the earliest offset without a config', async () => {
+    await using client = new Client({ brokers });
+    await client.admin().createTopic({ name: 'backlog', partitions: 1 });
+    await client.producer().send({ topic: 'backlog', value: 'old' });
+    const consumer = client.shareConsumer({ groupId: 'backlog-readers', topics: ['backlog'] });
+    const [record] = await consumer.receive({ signal: AbortSignal.timeout(60_000) });
+    assert.deepEqual([String(record.value), await record.accept()], ['old', true]);
+  });
+
   await context.test("a worker logs a job that reaches the group's delivery limit", async () => {
     const lines: string[] = [];
     await using client = new Client({ brokers, logger: { warn: (line) => lines.push(line) } });

@@ -260,3 +260,14 @@ for (const group of ['mails', 'audit']) {
     assert.deepEqual((await share(run, { groupId: group, topics: ['mails'] })).values.sort(), ['"a"', '"c"']);
   });
 }
+
+scenario('a share group does not revive a canceled job after the only group of the queue was deleted', async (run) => {
+  const queue = run.producerProcess.client().queue('mails');
+  await queue.add('a', { id: 'a' });
+  const reading = { groupId: 'audit', topics: ['mails'] };
+  assert.deepEqual((await share(run, reading)).values, ['"a"']);
+  for (const id of ['b', 'c']) await queue.add(id, { id });
+  assert.ok(await queue.cancel('b'));
+  assert.ok((await run.admin.deleteGroups(['audit']))[0].ok);
+  assert.deepEqual((await share(run, reading)).values.sort(), ['"a"', '"c"']);
+});

@@ -1,4 +1,17 @@
-import { api, array, type Decoded, type Encodable, int16, int32, message, string, struct, uuid } from '../schema.ts';
+import {
+  api,
+  array,
+  bool,
+  type Decoded,
+  type Encodable,
+  int16,
+  int32,
+  message,
+  string,
+  struct,
+  uuid,
+} from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 const request = message('ShareGroupHeartbeatRequest', '1', '0+', {
   groupId: string('0+'),
@@ -6,6 +19,8 @@ const request = message('ShareGroupHeartbeatRequest', '1', '0+', {
   memberEpoch: int32('0+'),
   rackId: string('0+', { nullable: '0+', default: null }),
   subscribedTopicNames: array('0+', string('0+'), { nullable: '0+', default: null }),
+  /** Asks to start the member's topics at the earliest offset, unless the group has its own `share.auto.offset.reset`. */
+  startsAtEarliest: bool('0+', { tag: SLUICE_TAG, default: false, ignorable: true }),
 });
 
 const response = message('ShareGroupHeartbeatResponse', '1', '0+', {

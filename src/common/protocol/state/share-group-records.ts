@@ -1,5 +1,6 @@
 /** Schemas of the records of share groups in `__consumer_offsets` (Kafka 4.4). */
-import { array, int8, int32, int64, storedRecord, string, uuid, wideInt64 } from '../schema.ts';
+import { array, bool, int8, int32, int64, storedRecord, string, uuid, wideInt64 } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 const groupKey = { groupId: string('0') };
 const memberKey = { groupId: string('0'), memberId: string('0') };
@@ -13,6 +14,7 @@ export const shareGroupMemberMetadataValue = storedRecord(10, 'ShareGroupMemberM
   clientId: string('0+'),
   clientHost: string('0+'),
   subscribedTopicNames: array('0+', string('0+')),
+  startsAtEarliest: bool('0+', { tag: SLUICE_TAG, default: false, ignorable: true }),
 });
 
 export const shareGroupMetadataKey = storedRecord(11, 'ShareGroupMetadataKey', '0', 'none', groupKey);

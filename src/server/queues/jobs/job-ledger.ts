@@ -339,9 +339,6 @@ export class JobLedger implements Ledger, LedgerParts {
     const name = this.state.nameOf(groupId);
     const start = { startOffset, stateBatches: [], hasProgress: true };
     if (!this.state.all.has(name)) {
-      // A client starts a new group at the earliest offset in this way, which must not revive canceled jobs.
-      const isFirstStart = startOffset <= this.source.startOffset && this.state.all.get(null)?.isAbandoned !== true;
-      if (isFirstStart) return this.#begin(name, start);
       if (!this.state.all.has(null)) return this.#begin(name, start, { isReset: true });
       void this.#begin(name, { ...start, startOffset: 0 }, { isReset: true });
     }

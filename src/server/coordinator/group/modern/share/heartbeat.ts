@@ -84,6 +84,7 @@ function updateMember(
     subscribedTopicNames: names === null ? before.subscribedTopicNames : new Set(names),
     clientId: client.clientId,
     clientHost: client.clientHost,
+    startsAtEarliest: request.startsAtEarliest,
   });
   shares.startSession(groupId, member);
   // A member sends its topics when it joins or after an error. It then needs its whole assignment again.
@@ -109,11 +110,12 @@ function advance(
   const image = shares.shard.image();
   const hasNewTopics = !sameTopics(before.subscribedTopicNames, updated.subscribedTopicNames);
   const isChanged =
-    hasNewTopics || (['rackId', 'clientId', 'clientHost'] as const).some((key) => before[key] !== updated[key]);
+    hasNewTopics ||
+    (['rackId', 'clientId', 'clientHost', 'startsAtEarliest'] as const).some((key) => before[key] !== updated[key]);
   const subscriptions = hasNewTopics ? group.subscriptionsAfter([before], updated) : group.subscriptions;
   const missing: StartOffsets = shares.isInitializing(group.groupId)
     ? new Map()
-    : withoutState(group, subscriptions.topics(), image);
+    : withoutState(group, subscriptions.topics(), image, (name) => startsAtEarliest(shares, group, updated, name));
   // The group epoch serves as the state epoch. Bumping it keeps a late call from an earlier attempt from erasing the
   // state.
   const isRetry = [...missing.keys()].some((topicId) => group.statePartitions.initializing.has(topicId));
@@ -133,17 +135,33 @@ function advance(
   return { member, records: [...records, ...begun.records], initialization: begun.reply };
 }
 
-/** A partition that is added to a known topic starts at 0, so that the group gets all its records. */
-function withoutState(group: ShareGroup, names: Iterable<string>, { topics }: MetadataImage): StartOffsets {
+/** Whether a subscriber has asked for all records of the topic. The group's own config takes precedence. */
+function startsAtEarliest(shares: ShareGroups, group: ShareGroup, updated: ShareMember, topic: string): boolean {
+  if (shares.hasOffsetReset(group.groupId)) return false;
+  const members = new Map(group.members).set(updated.memberId, updated);
+  return [...members.values()].some((each) => each.startsAtEarliest && each.subscribedTopicNames.has(topic));
+}
+
+/**
+ * A partition that is added to a known topic starts at 0, so that the group gets all its records. Its leader moves that
+ * offset up to the start of the log. The leaders of a new topic apply `share.auto.offset.reset`, unless it `isReadWhole`.
+ */
+function withoutState(
+  group: ShareGroup,
+  names: Iterable<string>,
+  { topics }: MetadataImage,
+  isReadWhole: (topic: string) => boolean,
+): StartOffsets {
   const missing: StartOffsets = new Map();
   for (const name of names) {
     const topic = topics.byName.get(name);
     if (topic === undefined) continue;
     const initialized = group.statePartitions.initialized.get(topic.id);
     if ((initialized?.size ?? 0) >= topic.partitions.length) continue;
+    const startOffset = initialized !== undefined || isReadWhole(name) ? 0 : NO_START_OFFSET;
     const offsets = new Map<number, Offset>();
     for (const partition of topic.partitions.keys()) {
-      if (!initialized?.has(partition)) offsets.set(partition, initialized === undefined ? NO_START_OFFSET : 0);
+      if (!initialized?.has(partition)) offsets.set(partition, startOffset);
     }
     missing.set(topic.id, offsets);
   }

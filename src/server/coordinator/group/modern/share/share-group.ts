@@ -35,10 +35,12 @@ const UNKNOWN_TOPIC_NAME = '<UNKNOWN>';
 
 export interface ShareMember extends ModernMember {
   readonly assigned: TopicPartitions;
+  /** From the member's heartbeats. It is stored, because the heartbeat of any member can initialize a topic. */
+  readonly startsAtEarliest: boolean;
 }
 
 export function newShareMember(memberId: string): ShareMember {
-  return { ...newModernMember(memberId), assigned: NO_PARTITIONS };
+  return { ...newModernMember(memberId), assigned: NO_PARTITIONS, startsAtEarliest: false };
 }
 
 export class ShareGroup extends ModernGroup<ShareMember, TopicPartitions> {
@@ -101,8 +103,10 @@ export class ShareGroup extends ModernGroup<ShareMember, TopicPartitions> {
     return ErrorCode.GROUP_ID_NOT_FOUND;
   }
 
-  memberRecord({ memberId, rackId, clientId, clientHost, subscribedTopicNames }: ShareMember): CoordinatorRecord {
-    const value = { rackId, clientId, clientHost, subscribedTopicNames: [...subscribedTopicNames].sort() };
+  memberRecord(member: ShareMember): CoordinatorRecord {
+    const { memberId, rackId, clientId, clientHost, startsAtEarliest } = member;
+    const subscribedTopicNames = [...member.subscribedTopicNames].sort();
+    const value = { rackId, clientId, clientHost, subscribedTopicNames, startsAtEarliest };
     return SHARE_RECORDS.member.record({ groupId: this.groupId, memberId }, value);
   }
 

@@ -14,6 +14,8 @@ const PARTITION = { replicas: [1], isr: [1], leader: 1, removingReplicas: [], ad
 /** The group `g`, with share coordinators that respond when the test says so. */
 class World {
   readonly broker: SimulatedGroupBroker;
+  /** The members that ask for the earliest offset. */
+  readonly asking = new Set<string>();
   readonly #calls: { readonly text: string; readonly respond: (result: ShareStateResult) => void }[] = [];
   readonly #epochs = new Map<string, number>();
 
@@ -50,7 +52,14 @@ class World {
 
   /** Returns the member's partitions, or an error code. */
   async beat(memberId = 'a', memberEpoch = this.#epochs.get(memberId) ?? 0): Promise<unknown> {
-    const request = { groupId: 'g', memberId, memberEpoch, rackId: null, subscribedTopicNames: [TEST_TOPIC] };
+    const request = {
+      groupId: 'g',
+      memberId,
+      memberEpoch,
+      rackId: null,
+      subscribedTopicNames: [TEST_TOPIC],
+      startsAtEarliest: this.asking.has(memberId),
+    };
     const response = await this.broker.immediately(this.service.heartbeat(request, CLIENT));
     if (response.errorCode !== ErrorCode.NONE) return response.errorCode;
     this.#epochs.set(memberId, Math.max(0, response.memberEpoch!));
@@ -121,6 +130,22 @@ test('an added partition starts at offset 0', async () => {
   assert.deepEqual(await world.beat(), [0]);
   assert.deepEqual(await world.respond(), ['initialize 1 at 0, epoch 4']);
   assert.deepEqual(await world.beat(), [0, 1]);
+});
+
+test('a new topic starts at 0 for a member that asks, even if a new coordinator hears from another member first', async () => {
+  const world = await World.create();
+  await world.change(newRecord('removeTopic', { topicId: TEST_TOPIC_ID }));
+  world.asking.add('a');
+  await world.beat('a');
+  await world.beat('b');
+  await world.broker.reload('kill');
+  const topicId = 'rrrrrrrrrrrrrrrrrrrrrg';
+  await world.change(newRecord('topic', { name: TEST_TOPIC, topicId }));
+  await world.change(newRecord('partition', { ...PARTITION, topicId, partitionId: 0 }));
+  await world.beat('b');
+  assert.match((await world.respond(UNAVAILABLE)).join(), /^initialize 0 at 0,/);
+  await world.beat('b');
+  assert.match((await world.respond()).join(), /^initialize 0 at 0,/);
 });
 
 test('a deleted topic is dropped, even during its initialization, and a recreated topic gets new state', async () => {

@@ -45,6 +45,10 @@ export class ShareGroups extends ModernGroups<ShareGroup, ShareMember, TopicPart
     };
   }
 
+  hasOffsetReset(groupId: string): boolean {
+    return configsOf(this.shard.image(), RESOURCE_TYPE.GROUP, groupId).has('share.auto.offset.reset');
+  }
+
   /** A share group does not take over the id of an empty group, whose offsets would be lost. */
   override findOrCreate(groupId: string, isJoining: boolean): FoundGroup<ShareGroup> | RequestError {
     return super.findOrCreate(groupId, isJoining && this.shard.groups.get(groupId) === undefined);
