@@ -1,6 +1,6 @@
 /**
- * The consumer engine, the counterpart of Java's `KafkaConsumer`. It reads subscribed topics as a group member, or
- * manually assigned partitions. Callers iterate over records, or over batches for higher throughput. It connects and
+ * The consumer engine, the counterpart of Java's `KafkaConsumer`. It reads subscribed topics, alone or as a group member,
+ * or manually assigned partitions. Callers iterate over records, or over batches for higher throughput. It connects and
  * joins its group when iteration starts.
  *
  * A record counts as processed when the application requests the next one, and only processed records are
@@ -31,6 +31,7 @@ import type { AssignedPartition } from './assignment/assigned-partition.ts';
 import { AssignedPartitions } from './assignment/assigned-partitions.ts';
 import { AssignmentManager } from './assignment/assignment-manager.ts';
 import { InitialPartitions } from './assignment/initial-partitions.ts';
+import { StandaloneAssignment } from './assignment/standalone-assignment.ts';
 import { GroupStart } from './commits/group-start.ts';
 import { OffsetManager } from './commits/offset-manager.ts';
 import type { ConsumerCounters } from './consumer-counters.ts';
@@ -97,6 +98,8 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   #subscription: Subscription | undefined;
   #membership: GroupMembership | undefined;
   #groupStart: GroupStart | undefined;
+  /** Takes the place of the membership if there is a subscription but no group. */
+  #standalone: StandaloneAssignment | undefined;
   #isStarted = false;
   /** Total time the application has waited for records before the current wait, and when the current wait began. */
   #waitedMs = 0;
@@ -121,9 +124,11 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   /** The cluster is shared and stays open when the consumer is closed. Throws a SluiceError INVALID_OPTION. */
   constructor(cluster: Cluster, options: ConsumerOptions = {}, makeRecord?: MakeRecord<R>) {
     this.#cluster = cluster;
-    this.#options = resolveConsumerOptions(options, this.#connectionName, cluster.log);
-    const { group, fetch, until, createTopics } = this.#options;
-    this.#assigned = new AssignedPartitions({ until });
+    // The default start of a consumer without a group depends on whether it subscribes or assigns, which it does later.
+    const topicsFromBeginning = { has: () => this.#standalone !== undefined && options.offsetReset === undefined };
+    this.#options = resolveConsumerOptions({ topicsFromBeginning, ...options }, this.#connectionName, cluster.log);
+    const { group, fetch, until, createTopics, onCaughtUp } = this.#options;
+    this.#assigned = new AssignedPartitions({ hasEnds: until === 'end' || onCaughtUp !== undefined });
     this.#link = group === undefined ? undefined : new CoordinatorLink(cluster, group.groupId, this.#connectionName);
     this.#fetcher = new Fetcher(cluster, fetch, []);
     this.#fetcher.onReset = this.#options.onReset;
@@ -163,15 +168,18 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   }
 
   /**
-   * Reads these topics as a member of the group, instead of the topics subscribed before. A pattern has to match the
+   * Reads these topics, as a member if there is a group, instead of the topics subscribed before. A pattern has to match the
    * whole name of a topic. With the protocol of KIP-848 the broker matches it as an RE2 expression, and functions are
    * not supported.
    */
   subscribe(topics: string | readonly string[] | RegExp | ((name: string) => boolean)): void {
-    if (this.#link === undefined)
-      throw usageError('NO_GROUP', 'a consumer without a group cannot subscribe', 'Set groupId.');
-    if (this.#assigned.all.length > 0 && this.#membership === undefined) throw mixedAssignment();
+    if (!this.#options.maySubscribe) {
+      const remedy = 'Set groupId. To read every partition without a group, omit groupId and groupInstanceId.';
+      throw usageError('NO_GROUP', 'groupId is undefined', remedy);
+    }
+    if (this.#assigned.all.length > 0 && this.#subscription === undefined) throw mixedAssignment();
     this.#subscription = subscriptionTo(topics, this.#options.groupProtocol);
+    if (!this.#isStopping && this.#failure === undefined) this.#standalone?.follow(this.#subscription);
     const membership = this.#membership;
     if (membership !== undefined)
       void this.#loadInitialPartitions(this.#subscription, () => membership.subscriptionChanged());
@@ -397,7 +405,14 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
         const value = take();
         if (value !== undefined) return { done: false, value };
         if (this.#fetcher.failure !== undefined) throw this.#fetcher.failure;
-        if (this.#isAtEnd()) {
+        const isAtEnd = this.#isAtEnd();
+        if (isAtEnd && this.#options.onCaughtUp !== undefined) {
+          this.#assigned.removeEnds();
+          this.#fetcher.wakeUp();
+          this.#options.onCaughtUp();
+          continue;
+        }
+        if (isAtEnd) {
           this.#reportOpenTransactions();
           this.#loopEnd = 'the consumer has read up to the end';
           return { done: true, value: undefined };
@@ -463,7 +478,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
       member,
       coordinatorOutage: member && this.#link!.outage(nowMs, this.#heartbeatWaitMs()),
       starting: this.#whyStarting(),
-      missing: this.#groupStart?.missing,
+      missing: (this.#groupStart ?? this.#standalone)?.missing,
       processing: this.#delivery.longestProcessing(),
       retrying:
         this.#delivery.longestRetrying() ??
@@ -488,8 +503,9 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     return this.#options.groupProtocol === 'classic' ? this.#options.group!.heartbeatIntervalMs : 0;
   }
 
-  /** A member needs metadata to join, and to resolve its assignment. */
+  /** A consumer needs metadata to join, and to resolve its assignment. */
   #metadataStall(nowMs: number): Stall | undefined {
+    if (this.#standalone?.isLoading) return this.#cluster.metadataContact.stall(nowMs, 'look up the subscribed topics');
     if (this.#membership === undefined || this.#membership.state === 'stable') return undefined;
     return this.#cluster.metadataContact.stall(nowMs, `load the metadata for group ${this.#link!.key}`);
   }
@@ -497,6 +513,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   #whyStarting(): string | undefined {
     const { brokers, lastFailure } = this.#cluster;
     if (brokers.length === 0) return lastFailure?.message ?? 'connecting to the cluster';
+    if (this.#standalone?.isLoading) return 'looking up the subscribed topics';
     this.#noteProgress();
     if (!this.#hasJoined) return `joining group ${this.#link!.key}`;
     return this.#hasPositions ? this.#groupStart?.whyNotReady : 'looking up start offsets';
@@ -510,7 +527,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
 
   /** A member without partitions keeps waiting, because it is a standby for members that fail. */
   #isAtEnd(): boolean {
-    if (this.#options.until === 'forever') return false;
+    if (!this.#assigned.hasEnds || this.#standalone?.isComplete === false) return false;
     const assigned = this.#assigned.all.filter(({ isRevoked }) => !isRevoked);
     return assigned.length > 0 && assigned.every((each) => this.#delivery.isAtEnd(each));
   }
@@ -536,7 +553,24 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     this.#isStarted = true;
     this.#cluster.outages?.watch(this.#stalls);
     if (this.#options.autoCommit) this.#startBackgroundCommits();
-    if (this.#subscription !== undefined) this.#joinGroup(this.#subscription);
+    if (this.#subscription === undefined) return;
+    if (this.#link === undefined) this.#readAlone(this.#subscription);
+    else this.#joinGroup(this.#subscription);
+  }
+
+  #readAlone(subscription: Subscription): void {
+    const standalone = new StandaloneAssignment(this.#cluster, {
+      assigned: this.#assigned,
+      assignmentManager: this.#assignmentManager,
+      initial: this.#initial,
+      keepsChecking: this.#options.until === 'forever',
+      onChecked: () => this.#fetcher.wakeReader(),
+      fail: (error) => this.#fail(error),
+    });
+    this.#standalone = standalone;
+    // The application must learn that it has lost a deleted topic before it gets a record of the new one.
+    this.#fetcher.confirmMembership = () => standalone.check();
+    standalone.follow(subscription);
   }
 
   #startBackgroundCommits(): void {
@@ -678,7 +712,8 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     this.#assigned.isNextPaused = false;
     for (const each of partitions) {
       // The group may have taken the partition away since the pause.
-      if (!this.#assigned.setPaused(each, false) && this.#membership === undefined) throw notAssigned(each);
+      if (!this.#assigned.setPaused(each, false) && (this.#membership ?? this.#standalone) === undefined)
+        throw notAssigned(each);
     }
     this.handled.onChange?.();
     this.#fetcher.wakeUp();
@@ -841,6 +876,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     this.#failure = error;
     this.#cluster.outages?.unwatch(this.#stalls);
     this.#groupStart?.stop();
+    this.#standalone?.stop();
     this.#assignmentManager.publishFailure(error);
     this.#fetcher.wakeReader();
   }
@@ -865,6 +901,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     this.#detach();
     this.#pollIntervalTimer?.cancel();
     this.#groupStart?.stop();
+    this.#standalone?.stop();
     this.#fetcher.wakeReader();
   }
 

@@ -42,7 +42,10 @@ export type OffsetReset = 'earliest' | 'latest' | 'none' | { readonly withinMs: 
 export type RebalanceCallback = (partitions: readonly TopicPartition[]) => void | Promise<void>;
 
 export interface ConsumerOptions extends FetchSettings {
-  /** The consumer group ID. Required to subscribe or commit, but not to read manually assigned partitions. */
+  /**
+   * The consumer group ID. If you omit it, the consumer reads every partition of its topics and commits nothing. Subscribing
+   * fails if it is present but undefined, as with an unset environment variable.
+   */
   readonly groupId?: string;
   /** Makes this a static member: it keeps its partitions when the process restarts (KIP-345). */
   readonly groupInstanceId?: string;
@@ -69,8 +72,8 @@ export interface ConsumerOptions extends FetchSettings {
   /** Time between background commits. Default 5000. */
   readonly autoCommitIntervalMs?: number;
   /**
-   * Where to start without a valid committed offset. Default `'earliest'` with a `groupId` or with `until: 'end'`, and
-   * otherwise `'latest'`. Unless this is `'none'`, partitions created after the consumer started are read from the
+   * Where to start without a valid committed offset. Default `'earliest'`, but `'latest'` for `assign` without
+   * `groupId`, `until: 'end'` or `onCaughtUp`. Unless this is `'none'`, partitions created after the consumer started are read from the
    * beginning, and a consumer whose next record has been deleted continues at the start of the log.
    */
   readonly offsetReset?: OffsetReset;
@@ -92,6 +95,12 @@ export interface ConsumerOptions extends FetchSettings {
   readonly onRevoked?: RebalanceCallback;
   /** Called when partitions are lost and may already belong to other members. Default: `onRevoked`. */
   readonly onLost?: RebalanceCallback;
+  /**
+   * Called once, when the application has processed the records that existed at the start. The consumer then keeps reading.
+   * It first waits for missing topics, and with `read_committed` for open transactions. Not for consumers with a `groupId` or
+   * with `until: 'end'`.
+   */
+  readonly onCaughtUp?: () => void;
   /** Aborting this signal makes reads fail with ABORTED. */
   readonly signal?: AbortSignal;
 }
@@ -101,7 +110,7 @@ export interface ObservedConsumerOptions extends ConsumerOptions {
   readonly groupObserver?: GroupObserver;
   /** For `batches` only. */
   readonly joinsBatches?: boolean;
-  readonly topicsFromBeginning?: ReadonlySet<string>;
+  readonly topicsFromBeginning?: Pick<ReadonlySet<string>, 'has'>;
   /** Start offsets by partition name. They override `offsetReset` if no offset is committed. */
   readonly startOffsets?: ReadonlyMap<string, Offset>;
   /** Replaces the process warning about a position that has moved because it is not in the log. */
@@ -126,6 +135,9 @@ export interface ResolvedConsumerOptions {
   readonly startOffsets: ReadonlyMap<string, Offset> | undefined;
   readonly until: 'end' | 'forever';
   readonly createTopics: boolean;
+  /** False if the options suggest a group that is missing by mistake. */
+  readonly maySubscribe: boolean;
+  readonly onCaughtUp: (() => void) | undefined;
   readonly fetch: FetchOptions;
   readonly onAssigned: RebalanceCallback | undefined;
   readonly onRevoked: RebalanceCallback | undefined;
@@ -187,16 +199,25 @@ export function resolveConsumerOptions(
       onAssigned: callback,
       onRevoked: callback,
       onLost: callback,
+      onCaughtUp: callback,
       signal: abortSignal,
     },
     ['topics', 'key', 'value'],
   );
-  const { groupId, until = 'forever' } = options;
+  const { groupId, until = 'forever', onCaughtUp } = options;
   // At 'latest', a group would skip what was written to a partition before its first commit, and `until: 'end'` would read nothing.
-  const reset = options.offsetReset ?? (groupId !== undefined || until === 'end' ? 'earliest' : 'latest');
+  const readsAll = groupId !== undefined || until === 'end' || onCaughtUp !== undefined;
+  const reset = options.offsetReset ?? (readsAll ? 'earliest' : 'latest');
   const autoCommit = options.autoCommit ?? groupId !== undefined;
   if (groupId === '') throw invalidOption('groupId is empty', 'Set a group ID, or omit groupId.');
   if (autoCommit && groupId === undefined) throw invalidOption('autoCommit needs a group', 'Set groupId.');
+  if (onCaughtUp !== undefined && groupId !== undefined)
+    throw invalidOption(
+      'onCaughtUp is for a consumer without a group',
+      'Omit groupId to read every record at each start.',
+    );
+  if (onCaughtUp !== undefined && until === 'end')
+    throw invalidOption("onCaughtUp cannot be combined with until: 'end'", 'Remove one of them.');
   const whenOutOfRange = reset === 'none' ? 'fail' : reset;
   const maxPollIntervalMs = options.maxPollIntervalMs ?? 300_000;
   const warnOfOverdue = (what: string): void =>
@@ -218,6 +239,8 @@ export function resolveConsumerOptions(
     startOffsets,
     until,
     createTopics: options.createTopics ?? false,
+    maySubscribe: groupId !== undefined || !('groupId' in options || options.groupInstanceId !== undefined),
+    onCaughtUp,
     fetch: resolveFetchOptions({
       ...options,
       isolation: options.isolation ?? 'read_committed',

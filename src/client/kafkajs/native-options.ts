@@ -134,6 +134,7 @@ export function consumerOptions(config: ConsumerConfig) {
     autoCommitIntervalMs: undefined,
     offsetReset: 'latest',
     until: 'forever',
+    onCaughtUp: undefined,
     onCutShort: undefined,
     // KafkaJS logs nothing while it waits for a rebalance.
     onSlowJoin: () => undefined,

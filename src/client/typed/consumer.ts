@@ -131,8 +131,8 @@ export class Consumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>, Asyn
   }
 
   /**
-   * Subscribes to topics as a group member, replacing any previous subscription. A pattern must match the entire topic
-   * name. Throws NO_GROUP or MIXED_ASSIGNMENT.
+   * Subscribes to topics, replacing any previous subscription. Without a group, the consumer reads all their partitions.
+   * A pattern must match the entire topic name. Throws NO_GROUP or MIXED_ASSIGNMENT.
    */
   subscribe(topics: string | readonly string[] | RegExp): void {
     this.#consumer.subscribe(checked('topics', topics, topicsOrPattern));
@@ -270,7 +270,7 @@ export class Consumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>, Asyn
 
   /**
    * Returns the lag between the current position and the log end offset, or undefined until a broker reports the end
-   * offset.
+   * offset. As in Kafka's Java client, `read_committed` counts only up to the first open transaction.
    */
   lag(partition: TopicPartition): number | undefined {
     return this.#consumer.lag(checked('partition', partition, topicPartition));

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Client } from '../../../src/client/public/client.ts';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { startCluster, type TestCluster } from '../../../src/testing/index.ts';
 
-const TOPICS = ['payments', 'ledger', 'jobs'];
+const TOPICS = ['payments', 'ledger', 'jobs', 'events', 'prices'];
 const acls = [
   ...TOPICS.map((resourceName) => ({ resourceType: 'topic', resourceName, operation: 'read' }) as const),
   { resourceType: 'group', resourceName: '*', operation: 'read' } as const,
@@ -17,7 +18,11 @@ before(async () => {
     brokers: 3,
     tls: true,
     topics,
-    users: { app: 'lamp', reader: { password: 'desk', acls } },
+    users: {
+      app: 'lamp',
+      reader: { password: 'desk', acls },
+      viewer: { password: 'sofa', acls: acls.filter(({ resourceName }) => resourceName === 'prices') },
+    },
   });
 });
 after(() => cluster.close());
@@ -72,7 +77,7 @@ test('an open transaction is named by its offset if the user may not describe it
   });
 });
 
-test('a share consumer that may not read the configs of its group starts at the earliest offset, and warns once', async () => {
+test('a share consumer that may not read the configs of its group starts at the earliest offset', async () => {
   const warnings: string[] = [];
   for (const value of ['first', 'second']) {
     await cluster.produce('jobs', [{ value }]);
@@ -80,6 +85,42 @@ test('a share consumer that may not read the configs of its group starts at the 
     const [record] = await client.shareConsumer({ groupId: 'workers', topics: ['jobs'] }).receive();
     assert.deepEqual([String(record.value), await record.accept()], [value, true]);
   }
-  assert.equal(warnings.length, 1, warnings.join('\n'));
-  assert.match(warnings[0], /starts at the earliest offset of topic jobs.*DescribeConfigs/);
+  assert.deepEqual(warnings, []);
+});
+
+test("a share group's own latest holds for a consumer that may not read it", async () => {
+  const set = { 'share.auto.offset.reset': 'latest' };
+  await cluster
+    .client({ user: 'app' })
+    .admin()
+    .alterConfigs([{ type: 'group', name: 'recent', set }]);
+  await cluster.produce(
+    'events',
+    [0, 1, 2].map((partition) => ({ partition, value: 'old' })),
+  );
+  await using client = connect();
+  const values: string[] = [];
+  const receiving = client.shareConsumer({ groupId: 'recent', topics: ['events'] }).receive();
+  void receiving.then((records) => values.push(...records.map(({ value }) => String(value))));
+  await until(async () => {
+    await cluster.produce('events', [{ value: 'new' }]);
+    return values.length > 0;
+  });
+  assert.deepEqual(new Set(values), new Set(['new']));
+});
+
+test('a consumer without a group needs no group permission, and fails on a topic that it may not read', async () => {
+  await cluster.produce(
+    'prices',
+    [0, 1, 2].map((partition) => ({ partition, value: 'a' })),
+  );
+  await using client = new Client({ ...cluster.clientSettings('viewer').sluice, logger: { warn: () => undefined } });
+  const partitions: number[] = [];
+  await client.consumer({ topics: ['prices'], until: 'end' }).run(({ partition }) => partitions.push(partition));
+  assert.deepEqual(partitions.sort(), [0, 1, 2]);
+  const denied = client.consumer({ topics: ['prices', 'ledger'], onCaughtUp: () => assert.fail() });
+  await assert.rejects(
+    denied.run(() => undefined),
+    { code: 'TOPIC_AUTHORIZATION_FAILED' },
+  );
 });

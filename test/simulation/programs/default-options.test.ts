@@ -36,6 +36,9 @@ const LOOPS: Record<string, (client: Client, handle: Handle) => Promise<void>> =
       await consumer.commit().catch(() => undefined);
     }
   },
+  async withoutGroup(client, handle) {
+    for await (const record of client.consumer({ topics: [topic] })) handle(record);
+  },
   async shareConsumer(client, handle) {
     for await (const record of client.shareConsumer(READING)) {
       handle(record);
@@ -61,7 +64,7 @@ class Service {
     this.#api = api;
   }
 
-  /** Brokers accept the start offsets of a share group only while it is empty, and its isolation level is a group config. */
+  /** The isolation level of a share group is a group config. */
   get #isShared(): boolean {
     return this.#api === 'shareConsumer';
   }
@@ -73,7 +76,6 @@ class Service {
       this.#client = undefined;
     },
     crash: async () => {
-      if (this.#isShared) return this.steps.stop();
       if (this.#client !== undefined) this.#run.processOf(this.#starts).kill();
       this.#client = undefined;
     },
@@ -91,7 +93,6 @@ class Service {
       await this.#send();
     },
     recreate: async () => {
-      if (this.#isShared) await this.steps.stop();
       await this.#run.admin.deleteTopic(topic);
       await this.#run.admin.createTopic({ name: topic, partitions: 1 });
       this.#log = [[]];
@@ -153,6 +154,9 @@ for (const api of APIS) {
     play(run, api, () =>
       ['addPartition', 'recreate', 'expire', 'abort'].flatMap((change) => ['catchUp', 'stop', change]),
     ),
+  );
+  scenario(`${api} misses nothing after each kind of change while it runs`, (run) =>
+    play(run, api, () => ['addPartition', 'recreate', 'expire', 'abort'].flatMap((change) => ['catchUp', change])),
   );
 }
 

@@ -58,7 +58,11 @@ const TOKEN_CONFIG = {
   'listener.name.plaintext.oauthbearer.sasl.jaas.config':
     'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredValidatorPrincipalClaimName="sub";',
 };
-const COMPACTION = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '500', 'min.cleanable.dirty.ratio': '0' };
+export const COMPACTION = {
+  'cleanup.policy': 'compact',
+  'max.compaction.lag.ms': '500',
+  'min.cleanable.dirty.ratio': '0',
+};
 /** Through a narrower window, one full response takes longer than the check of progress allows. */
 const NARROW_WINDOW_BYTES = 32_768;
 const COMPACTION_MS = 4000;

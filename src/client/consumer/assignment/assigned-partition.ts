@@ -78,6 +78,11 @@ export class AssignedPartition implements TopicPartition {
     this.#cutShort = isCutShort(end) ? end : undefined;
   }
 
+  removeEnd(): void {
+    this.#end = Infinity;
+    if (this.position !== undefined) this.position.before = Infinity;
+  }
+
   /** Returns the end, once, if an open transaction keeps the consumer from records that it has not read. */
   takeCutShort(): StableEnd | undefined {
     const end = this.#cutShort;

@@ -1,6 +1,6 @@
 /** The assigned partitions and their state. This file does no I/O. */
 
-import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import type { OffsetToCommit } from '../../cluster/committed-offsets.ts';
 import { AssignedPartition } from './assigned-partition.ts';
 
@@ -10,12 +10,21 @@ export class AssignedPartitions {
   readonly #byName = new Map<string, AssignedPartition>();
   /** Partitions revoked in the current rebalance. Any that are assigned again keep their paused state. */
   readonly #released = new Map<string, AssignedPartition>();
-  readonly #initialEnd: Offset | undefined;
-
+  #hasEnds: boolean;
   #hasRemovedOpenRecords = false;
 
-  constructor({ until }: { readonly until: 'end' | 'forever' }) {
-    this.#initialEnd = until === 'end' ? undefined : Number.POSITIVE_INFINITY;
+  constructor({ hasEnds }: { readonly hasEnds: boolean }) {
+    this.#hasEnds = hasEnds;
+  }
+
+  /** Whether reading stops at the end offset that each partition had when it was assigned. */
+  get hasEnds(): boolean {
+    return this.#hasEnds;
+  }
+
+  removeEnds(): void {
+    this.#hasEnds = false;
+    for (const each of this.#byName.values()) each.removeEnd();
   }
 
   get all(): readonly AssignedPartition[] {
@@ -33,7 +42,7 @@ export class AssignedPartitions {
   add(topicPartition: TopicPartition): AssignedPartition {
     const name = partitionName(topicPartition.topic, topicPartition.partition);
     const paused = this.#released.get(name)?.paused ?? this.isNextPaused;
-    const assigned = new AssignedPartition(topicPartition, { end: this.#initialEnd, paused });
+    const assigned = new AssignedPartition(topicPartition, { end: this.#hasEnds ? undefined : Infinity, paused });
     this.#byName.set(name, assigned);
     return assigned;
   }

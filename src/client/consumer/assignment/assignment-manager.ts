@@ -19,6 +19,7 @@ import type { RebalanceCallback, ResolvedConsumerOptions } from '../consumer-opt
 import type { RecordDelivery } from '../delivery/record-delivery.ts';
 import type { Fetcher } from '../fetching/fetcher.ts';
 import { readPosition } from '../fetching/read-position.ts';
+import { describeOpenTransactions, isCutShort } from '../fetching/stable-ends.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 
@@ -297,7 +298,11 @@ export class AssignmentManager {
   /** The program may have called `seek` meanwhile. Then fetching starts at that position. */
   async #findEnds(partitions: readonly AssignedPartition[], lookup: Lookup): Promise<void> {
     if (partitions.length === 0) return;
-    const ends = await this.#parts.offsetManager.findEnds(partitions, lookup);
+    let ends = await this.#parts.offsetManager.findEnds(partitions, lookup);
+    if (this.#options.onCaughtUp !== undefined && ends.some(isCutShort)) {
+      this.#cluster.log.warn(`a consumer cannot catch up yet: ${describeOpenTransactions(ends.filter(isCutShort))}`);
+      ends = ends.map((end) => ({ ...end, offset: Math.max(end.offset, end.before) }));
+    }
     for (const [index, each] of partitions.entries()) {
       each.onEndFound(ends[index]!);
       if (each.position !== undefined) this.#startAt(each, { offset: each.position.next, leaderEpoch: -1 });

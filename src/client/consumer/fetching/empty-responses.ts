@@ -31,7 +31,9 @@ export class EmptyResponses {
       if (++position.emptyResponses < EMPTY_RESPONSES_BEFORE_CHECK) continue;
       position.emptyResponses = 0;
       if (isBehind) withheld.push(position);
-      if (position.before !== Infinity && position.endOffset < position.before) shorter.push(position);
+      // A consumer's end may lie behind an open transaction, for which it waits.
+      const end = this.#context.options.waitsForTopics ? position.highWatermark : position.endOffset;
+      if (position.before !== Infinity && end < position.before) shorter.push(position);
     }
     if (withheld.length > 0) void this.#findWhereRecordsAre(broker, withheld);
     if (shorter.length > 0) void this.#findEndsAgain(shorter);
@@ -72,7 +74,8 @@ export class EmptyResponses {
     const found = await listOffsets(this.#context.cluster, requests, { isolation }).catch(() => []);
     for (const [index, { offset }] of found.entries()) {
       const position = positions[index]!;
-      position.before = Math.min(position.before, offset);
+      // The consumer may have caught up meanwhile, and then has no end any more.
+      if (position.before !== Infinity) position.before = Math.min(position.before, offset);
     }
     this.#context.wakeReader();
   }

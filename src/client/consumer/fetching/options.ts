@@ -68,7 +68,7 @@ export interface FetchOptions {
   readonly isolation: Isolation;
   readonly whenOutOfRange: OutOfRangePolicy;
   /** Topics that reset to their earliest offset, whatever the policy of the others is. */
-  readonly topicsFromBeginning: ReadonlySet<string>;
+  readonly topicsFromBeginning: Pick<ReadonlySet<string>, 'has'>;
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;

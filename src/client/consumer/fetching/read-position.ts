@@ -3,7 +3,7 @@ import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { Contact } from '../../base/contact.ts';
 import type { TopicInfo } from '../../cluster/metadata-cache.ts';
 
-/** How far a partition has been fetched. Only the fetcher changes it, except for `paused`, `isHeld` and `deletedTopicId`. */
+/** How far a partition has been fetched. Only the fetcher changes it, except for `before`, `paused`, `isHeld` and `deletedTopicId`. */
 export interface ReadPosition extends TopicPartition {
   /** Offset of the next fetch. */
   next: Offset;

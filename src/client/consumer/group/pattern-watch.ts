@@ -14,11 +14,11 @@ const CHECK_BACKOFF = { firstMs: 2000, maxMs: 60_000 };
  */
 export class PatternWatch {
   readonly #cluster: Cluster;
-  readonly #groupId: string;
+  readonly #groupId: string | undefined;
   #watching: AbortController | undefined;
   #problem: string | undefined;
 
-  constructor(cluster: Cluster, groupId: string) {
+  constructor(cluster: Cluster, groupId?: string) {
     this.#cluster = cluster;
     this.#groupId = groupId;
   }
@@ -55,9 +55,8 @@ export class PatternWatch {
       if (why !== undefined) {
         this.#problem = why;
         publish('missing', { groupId: this.#groupId, topics: [String(subscription.pattern)], isCreated: false });
-        log.warn(
-          `a consumer of group ${this.#groupId} reads no topic: ${why}. The consumer waits for a topic that matches`,
-        );
+        const ofGroup = this.#groupId === undefined ? '' : ` of group ${this.#groupId}`;
+        log.warn(`a consumer${ofGroup} reads no topic: ${why}. The consumer waits for a topic that matches`);
       }
       await sleep(dependencies.clock, backoffMs(CHECK_BACKOFF, checks), { signals: [signal, closing] });
     }
