@@ -11,7 +11,7 @@ export function PlanView({ plan, error, isPending, reload, hasOwnTable }: PlanSt
   return (
     <div class="plan" aria-live="polite" aria-busy={isPending}>
       {plan?.refusal !== undefined && (
-        <Warning lines={[`The brokers would reject this change: ${plan.refusal}.`]} onReload={reload} />
+        <Warning lines={[`This change would be rejected: ${plan.refusal}.`]} onReload={reload} />
       )}
       {plan !== undefined && <Effects plan={plan} hasOwnTable={hasOwnTable} />}
       {error !== undefined && (
@@ -47,6 +47,10 @@ function Warning({ lines, onReload }: { lines: readonly string[]; onReload?: () 
   );
 }
 
+function labelOf(column: string): string {
+  return column.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+}
+
 function Targets({ targets }: { targets: readonly Target[] }) {
   const columns = Object.keys(targets[0]!);
   return (
@@ -55,7 +59,7 @@ function Targets({ targets }: { targets: readonly Target[] }) {
         <thead>
           <tr>
             {columns.map((column) => (
-              <th key={column}>{column.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)}</th>
+              <th key={column}>{labelOf(column)}</th>
             ))}
           </tr>
         </thead>
@@ -63,7 +67,9 @@ function Targets({ targets }: { targets: readonly Target[] }) {
           {targets.slice(0, MAX_SHOWN_TARGETS).map((target) => (
             <tr>
               {columns.map((column) => (
-                <td key={column}>{visibleText(String(target[column] ?? '–'))}</td>
+                <td key={column} data-label={labelOf(column)}>
+                  {visibleText(String(target[column] ?? '–'))}
+                </td>
               ))}
             </tr>
           ))}
