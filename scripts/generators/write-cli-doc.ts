@@ -108,6 +108,19 @@ Delete 2 topics with all records? [y/N]
 - Commands that have an \`--execute\` option perform a dry run unless you pass it.
 - With \`--dry-run --json\`, a command prints either its usual JSON output or \`{"executed": false, "action": "...", "targets": [...]}\`.
 
+### If the cluster changes before you confirm
+
+A confirmed action does what its preview said, both at the prompt and in the web console. Commands that do not prompt act on
+the current state.
+
+- Deleting records, resetting offsets and redriving dead letters use the previewed offsets. Records and partitions that were
+  added since are left alone.
+- If the action would now apply to something else, it fails with \`PREVIEW_OUTDATED\`, changes nothing, and shows a new preview.
+  Examples are a recreated topic, a transaction that has ended, a reused job ID, a group that has committed offsets, and a new
+  schema version. To fence a producer whose transactions are too short to confirm, use \`transactions terminate --yes\`.
+- The check is a separate request just before the action, so it can miss a simultaneous change. It cannot detect a recreated
+  user with the same mechanisms, or a recreated topic on brokers without topic IDs.
+
 ### Warnings about data loss and blocked clients
 
 A preview names who loses data and who can no longer read or write. The web console shows the same warnings, and a

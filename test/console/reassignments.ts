@@ -4,7 +4,9 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Client } from '../../src/client/public/client.ts';
 import { until } from '../../src/common/base/until.test-support.ts';
+import type { Plan } from '../../src/tools/inspect/plans/plan.ts';
 import { type ConsolePage, type Context, serveConsoleOf } from '../harness/console/browser.ts';
+import { consoleAt } from '../harness/console/console-client.ts';
 import { HeldRequests } from '../harness/sluice/held-requests.ts';
 import { InProcessNodes } from '../harness/sluice/in-process-nodes.ts';
 import { checkFitsPhone, onPhone } from './phone.ts';
@@ -38,6 +40,7 @@ export function testReassignments(context: Context): void {
       .waitFor();
     await page.photograph('reassignments');
     await onPhone(page, () => checkFitsPhone(page, 'reassignments'));
+    await checkMoveDuringMove(page, served.url);
 
     await page
       .row(TOPIC)
@@ -99,6 +102,20 @@ async function moveAll(page: ConsolePage): Promise<void> {
   await page.field('2 (127.0.0.1)').uncheck();
   await page.page.getByText(/^This will reassign 3 partitions. The brokers copy 1[\d.]+ KiB/).waitFor();
   assert.match(await page.apply('Move replicas'), /\| sluice cluster reassign --from-file[ =]- --execute --brokers /);
+}
+
+async function checkMoveDuringMove(page: ConsolePage, url: string): Promise<void> {
+  await page.button('Move replicas').click();
+  await page.field('Topic').fill(TOPIC);
+  await page.button('Continue').click();
+  await page.page.getByText(/^Partition 2 is moving to broker 1, with [34][\d.]* KiB left to copy/).waitFor();
+  await page.page.getByText('There is nothing else to move.').waitFor();
+  assert.ok(await page.page.locator('dialog button[type=submit]').isDisabled());
+  await page.page.locator('dialog').press('Escape');
+  const moves = [0, 1, 2].map((partition) => ({ topic: TOPIC, partition, replicas: [1] }));
+  const { consequences, warnings } = await consoleAt(url).call<Plan>('POST', '/api/plans/reassignments', { moves });
+  assert.match(consequences!.join(), /^The brokers copy [\d.]+ KiB/);
+  assert.match(warnings!.join(), /replaces 3 running reassignments \(moving-\d to 1 with [\d.]+ KiB left to copy/);
 }
 
 async function moving(client: Client): Promise<number[]> {

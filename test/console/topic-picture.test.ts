@@ -11,7 +11,7 @@ import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { startCluster, type TestCluster } from '../../src/testing/index.ts';
 import type { TopicPicture } from '../../src/tools/console/api/picture/picture-types.ts';
-import { outlinesFromOffsets, readOutlines } from '../../src/tools/console/api/picture/read-outlines.ts';
+import { outlinesFromOffsets, readOutlines } from '../../src/tools/inspect/cluster/read-outlines.ts';
 import { ConsolePage, skipReason } from '../harness/console/browser.ts';
 import { type ConsoleClient, openConsole } from '../harness/console/console-client.ts';
 import { projectRoot } from '../harness/system/paths.ts';

@@ -6,7 +6,6 @@ import { ProducerCore } from '../../src/client/producer/producer-core.ts';
 import { Admin } from '../../src/client/public/admin/admin.ts';
 import { readClusterState } from '../../src/client/public/admin/cluster-state.ts';
 import { readLeaderCounts } from '../../src/server/broker/requests/leader-counts.ts';
-import { readOutlines } from '../../src/tools/console/api/picture/read-outlines.ts';
 import { totalLag } from '../../src/tools/console/api/snapshot/cluster-snapshot.ts';
 import { SnapshotReader } from '../../src/tools/console/api/snapshot/snapshot-reader.ts';
 import { ClusterSampler } from '../../src/tools/console/history/cluster-sampler.ts';
@@ -14,6 +13,7 @@ import { CLUSTER, groupSeries, topicSeries } from '../../src/tools/console/histo
 import { localBroker } from '../../src/tools/console/history/local-broker.ts';
 import { allGroups } from '../../src/tools/inspect/cluster/all-groups.ts';
 import { allOffsets } from '../../src/tools/inspect/cluster/all-offsets.ts';
+import { readOutlines } from '../../src/tools/inspect/cluster/read-outlines.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { ClusterWorld } from './cluster-world.ts';
 import { describedMetrics, findFalseMetrics, scrapedMetrics } from './metric-invariants.ts';

@@ -77,7 +77,8 @@ function collector(chunks: Buffer[], onText?: (text: string) => void): Writable 
 
 export interface CaptureOptions {
   readonly env: NodeJS.ProcessEnv;
-  readonly input: string | Buffer;
+  /** A stream lets a test answer a prompt later. */
+  readonly input: string | Buffer | Readable;
   readonly cwd: string | undefined;
   /** The streams that claim to be a terminal. */
   readonly terminal?: readonly ('stdin' | 'stdout' | 'stderr')[] | undefined;
@@ -118,7 +119,7 @@ function start(main: () => Promise<void>, options: CaptureOptions, continues: bo
   };
   const view: ProcessView = {
     ...eventMethods(events),
-    stdin: Readable.from(options.input.length === 0 ? [] : [Buffer.from(options.input)], { objectMode: false }),
+    stdin: streamOf(options.input),
     stdout: collector(stdout, options.onOutput),
     stderr: collector(stderr, options.onError),
     env: options.env,
@@ -145,6 +146,11 @@ function start(main: () => Promise<void>, options: CaptureOptions, continues: bo
     return { code: view.exitCode ?? 0, stdout: text(stdout), stderr: text(stderr) };
   };
   return { ended: run(), signal };
+}
+
+function streamOf(input: CaptureOptions['input']): Readable {
+  if (input instanceof Readable) return input;
+  return Readable.from(input.length === 0 ? [] : [Buffer.from(input)], { objectMode: false });
 }
 
 function eventMethods(events: EventEmitter): ProcessEvents {

@@ -16,7 +16,7 @@ export interface CommandResult {
 
 export interface CommandOptions {
   readonly cwd?: string;
-  readonly input?: string | Buffer;
+  readonly input?: CaptureOptions['input'];
   readonly environment?: Readonly<Record<string, string | undefined>>;
 }
 

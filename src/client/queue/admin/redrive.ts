@@ -80,7 +80,12 @@ const REJECTED_RECORD: ReadonlySet<string> = new Set([
   'INVALID_RECORD',
 ]);
 
-export async function redriveDeadLetters(cluster: Cluster, request: RedriveRequest): Promise<RedriveResult> {
+/** Without `request.records`, the redrive of each partition stops at the offset that `endOf` returns. */
+export async function redriveDeadLetters(
+  cluster: Cluster,
+  request: RedriveRequest,
+  endOf?: (partition: TopicPartition) => Offset,
+): Promise<RedriveResult> {
   const { group, from: owner = group, records, signal } = request;
   const topic = request.topic ?? (await deadLetterTopicOf(cluster, group, signal));
   const sources = await cluster.retrying(signal, () => sharePartitionsOf(cluster, group));
@@ -110,7 +115,9 @@ export async function redriveDeadLetters(cluster: Cluster, request: RedriveReque
     const chosen = records
       ?.filter(({ partition }) => partition === bounds.partition)
       .map(({ offset }) => Number(offset));
-    await (chosen === undefined ? redrive.sendAll(bounds, progress) : redrive.sendChosen(bounds, progress, chosen));
+    await (chosen === undefined
+      ? redrive.sendAll(bounds, progress, endOf?.(bounds))
+      : redrive.sendChosen(bounds, progress, chosen));
   }
   for (const { partition, offset } of records ?? []) {
     if (partition >= partitions.length) redrive.skip(partition, Number(offset), 'the partition does not exist');
@@ -236,10 +243,10 @@ class Redrive {
     );
   }
 
-  async sendAll(bounds: Bounds, progress: RedriveProgress): Promise<void> {
-    const from = Math.max(bounds.start, progress.nextOffset);
-    if (from >= bounds.end) return;
-    for await (const page of pagesOf(this.#read(bounds, from, bounds.end))) {
+  async sendAll(bounds: Bounds, progress: RedriveProgress, end = bounds.end): Promise<void> {
+    const [from, before] = [Math.max(bounds.start, progress.nextOffset), Math.min(end, bounds.end)];
+    if (from >= before) return;
+    for await (const page of pagesOf(this.#read(bounds, from, before))) {
       const deadLetters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownDeadLetter(record)));
       await this.#send(bounds, progress, deadLetters);
       progress.nextOffset = Math.max(progress.nextOffset, page.at(-1)!.offset + 1);

@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { visibleText } from '../../../common/base/text/visible-text.ts';
 import type { Plan } from '../../inspect/plans/plan.ts';
+import { previewOf, whyOutdated } from '../../inspect/plans/preview.ts';
 import { ExitCode } from '../exit-codes.ts';
 import { dryRunMessage, formatTable, printJson, printMessage, printRows, printWarning } from '../output/output.ts';
 
@@ -36,10 +37,16 @@ export type Asking = 'terminal' | 'keyboard' | 'always' | 'never';
  */
 export type Unasked = 'no plan' | 'warn';
 
-/** `isShown` is false if only the warnings are printed. */
-type PlanMaker<Result> = (isShown: boolean) => Result | Promise<Result>;
+/**
+ * `isShown` is false if only the warnings are printed. After the user confirms a plan that has an identity, it is built
+ * again with `isRecheck`, and must then reflect the current state of the cluster.
+ */
+type PlanMaker<Result> = (isShown: boolean, isRecheck?: boolean) => Result | Promise<Result>;
 
-/** Returns whether the command should apply its change. Throws NOT_CONFIRMED if the user declines. */
+/**
+ * Returns whether the command should apply its change. Throws NOT_CONFIRMED if the user declines, and PREVIEW_OUTDATED if
+ * the confirmed plan no longer applies.
+ */
 export async function approve(
   options: SafetyOptions,
   makePlan: PlanMaker<Plan>,
@@ -55,7 +62,7 @@ export async function approve(
     printPlan(plan, options);
     return false;
   }
-  await askFor(plan);
+  await askFor(plan, makePlan);
   return true;
 }
 
@@ -73,7 +80,7 @@ export async function confirm(
   if (!isDryRun && !mustAsk(options, asking)) return unasked === 'warn' ? warnOnly(makePlan) : undefined;
   const plan = await makePlan(true);
   if (plan === undefined) return;
-  if (!isDryRun) return askFor(plan);
+  if (!isDryRun) return askFor(plan, makePlan);
   failIfRejected(plan);
   if (options.json && plan.refusal === undefined) printWarnings(plan);
   else printSentences(plan);
@@ -97,13 +104,23 @@ function mustAsk({ yes }: Pick<SafetyOptions, 'yes'>, asking: Asking): boolean {
   return process.stdin.isTTY === true && (asking !== 'terminal' || process.stderr.isTTY === true);
 }
 
-async function askFor(plan: Plan): Promise<void> {
-  const { action, targets, refusal } = plan;
+async function askFor(plan: Plan, makePlan: PlanMaker<Plan | undefined>): Promise<void> {
+  const { action, refusal } = plan;
   printEffects(plan);
-  if (targets?.[0] !== undefined) process.stderr.write(formatTable(targets, Object.keys(targets[0])));
+  printTargets(plan);
   if (refusal !== undefined) printWarning(refusal);
   const answer = await ask(`${visibleText(action.charAt(0).toUpperCase() + action.slice(1))}? [y/N] `);
   if (!/^y(es)?$/i.test(answer.trim())) throw new SluiceError('NOT_CONFIRMED', 'cancelled: nothing was changed');
+  const current = plan.identity && (await makePlan(true, true));
+  const outdated = current && whyOutdated(previewOf(plan), current, 'To apply the new plan, run the command again.');
+  if (!outdated) return;
+  printSentences(current);
+  printTargets(current);
+  throw outdated;
+}
+
+function printTargets({ targets }: Plan): void {
+  if (targets?.[0] !== undefined) process.stderr.write(formatTable(targets, Object.keys(targets[0])));
 }
 
 function printPlan(plan: Plan, { json }: SafetyOptions): void {

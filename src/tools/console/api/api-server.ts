@@ -15,7 +15,7 @@ import type { ConsoleSettings } from '../../../server/http/settings.ts';
 import { readJson } from '../../../server/http/validation.ts';
 import type { ErrorResponse, OidcLoginResponse, Session } from './api-types.ts';
 import type { ConsoleConnection } from './console-connection.ts';
-import { planRoutesOf } from './plan-routes.ts';
+import { planRoutesOf, withPreviewCheck } from './plan-routes.ts';
 import type { Route } from './route.ts';
 import type { SchemaProcesses } from './schemas/schema-processes.ts';
 import type { SchemaSources } from './schemas/user-schemas.ts';
@@ -44,9 +44,11 @@ export class ApiServer {
   constructor(options: ApiServerOptions, dependencies: SessionDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
-    const ofUsers = [...options.routes, ...planRoutesOf(options.routes)].map((route): JsonRoute => {
-      return { ...route, handle: (exchange, params) => this.#call(route, exchange, params) };
-    });
+    const ofUsers = [...options.routes.map(withPreviewCheck), ...planRoutesOf(options.routes)].map(
+      (route): JsonRoute => {
+        return { ...route, handle: (exchange, params) => this.#call(route, exchange, params) };
+      },
+    );
     this.#routes = [...this.#sessionRoutes(), ...ofUsers];
   }
 

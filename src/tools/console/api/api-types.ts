@@ -920,6 +920,8 @@ export interface DeleteUserRequest {
   readonly name: string;
   /** Default `SCRAM-SHA-256`. */
   readonly mechanism?: string;
+  /** Also deletes the user's ACLs, unless the user keeps another credential. */
+  readonly deleteAcls?: boolean;
 }
 
 /**

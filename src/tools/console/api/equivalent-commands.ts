@@ -286,8 +286,9 @@ export class EquivalentCommands {
     });
   }
 
-  deleteUser({ name, mechanism }: DeleteUserRequest): string {
-    return this.#command('users delete', name, optionIfSet('--mechanism', mechanism));
+  deleteUser({ name, mechanism, deleteAcls }: DeleteUserRequest): string {
+    const options = optionIfSet('--mechanism', mechanism);
+    return this.#command('users delete', name, deleteAcls ? [...options, '--delete-acls'] : options);
   }
 
   createAcl(acl: Acl): string {

@@ -1,10 +1,34 @@
 /**
  * Dry runs. Sending a mutation under `/api/plans` returns its plan instead of applying it, as in `DELETE
- * /api/plans/topics/orders`.
+ * /api/plans/topics/orders`. To confirm it, the page sends the mutation with the plan's `preview` in its body.
  */
+
+import { fields, mapOf, text, wholeNumber } from '../../../client/base/arguments.ts';
 import type { SluiceError } from '../../../common/base/errors.ts';
-import type { Plan, Target } from '../../inspect/plans/plan.ts';
-import type { Route } from './route.ts';
+import { checkedBody } from '../../../server/http/validation.ts';
+import type { Plan, Preview, ShownPlan, Target } from '../../inspect/plans/plan.ts';
+import { previewOf, UNKNOWN_OFFSET, whyOutdated } from '../../inspect/plans/preview.ts';
+import type { ApiRequest, Route } from './route.ts';
+
+const PREVIEW = fields<Preview>({ digests: mapOf(text) }, { offsets: mapOf(wholeNumber(UNKNOWN_OFFSET)) });
+
+/** Undefined if the request does not confirm a preview, for example because the preview failed. */
+export function previewIn({ body }: ApiRequest): Preview | undefined {
+  return checkedBody<{ readonly preview?: Preview }>(body ?? {}, {}, { preview: PREVIEW }).preview;
+}
+
+/** Makes a route refuse a confirmation whose preview is outdated. */
+export function withPreviewCheck(route: Route): Route {
+  const { plan } = route;
+  if (typeof plan !== 'function') return route;
+  const handle: Route['handle'] = async (request) => {
+    const preview = previewIn(request);
+    const outdated = preview && whyOutdated(preview, await plan(request), 'Review the new preview.');
+    if (outdated) throw outdated;
+    return route.handle(request);
+  };
+  return { ...route, handle };
+}
 
 export function planRoutesOf(routes: readonly Route[]): Route[] {
   return routes.flatMap(({ method, path, plan }): Route[] => {
@@ -25,8 +49,9 @@ export function rejectedOnError(plan: Plan & { readonly errors: readonly SluiceE
   return { ...plan, refusal: [error.message, error.remedy?.replace(/\.$/, '') ?? []].flat().join('. ') };
 }
 
-function responseOf({ action, targets, consequences = [], warnings = [], refusal }: Plan): Plan {
-  return { action, targets: targets?.map(withoutBigints), consequences, warnings, refusal };
+function responseOf(plan: Plan): ShownPlan {
+  const { action, targets, consequences = [], warnings = [], refusal } = plan;
+  return { action, targets: targets?.map(withoutBigints), consequences, warnings, refusal, preview: previewOf(plan) };
 }
 
 function withoutBigints(target: Target): Target {

@@ -17,7 +17,7 @@ import { idsOf } from './data-loss.ts';
 import { whoLosesPermissions } from './lost-permissions.ts';
 import type { Plan } from './plan.ts';
 import { unmatchedWarnings } from './unmatched-acls.ts';
-import { spaceWarnings } from './users.ts';
+import { formatAcl, spaceWarnings } from './users.ts';
 
 export interface AclChange {
   readonly created?: readonly Acl[];
@@ -49,6 +49,7 @@ export async function planAclChange(cluster: Cluster, { created = [], deleted = 
       ...[...names].flatMap((name) => unknownUserWarnings(name, users)),
     ],
     refusal: (await missingAlterPermission(cluster)) ?? whyInvalid(acls, { created, deleted }),
+    identity: Object.fromEntries(deleted.map((acl) => [`the ACL of ${acl.principal} to ${formatAcl(acl)}`, true])),
   };
 }
 

@@ -21,7 +21,11 @@ export function planStrayRestore(count: number): Plan {
 }
 
 export function planPurge(target: Record<'topic' | 'id' | 'objects', string>): Plan {
-  return { action: `remove the objects of the deleted topic ${target.topic} permanently`, targets: [target] };
+  return {
+    action: `remove the objects of the deleted topic ${target.topic} permanently`,
+    targets: [target],
+    identity: { [`topic ${target.topic}`]: target.id },
+  };
 }
 
 export function planOwnership(url: string): Plan {

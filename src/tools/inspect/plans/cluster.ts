@@ -41,6 +41,9 @@ export async function planElection(
       'An out-of-sync replica becomes the leader, and the acknowledged records that it does not have are lost',
     ),
     refusal: await missingAlterPermission(cluster),
+    identity: Object.fromEntries(
+      partitions.map((each) => [`partition ${partitionName(each.topic, each.partition)}`, each.topicId]),
+    ),
   };
   const problem = unclean ? 'no replica is available for' : 'the preferred replica is not in sync for';
   const reasons = stuck.length === 0 ? [] : [`${problem} ${formatPartitions(stuck)}`];
@@ -48,8 +51,8 @@ export async function planElection(
 }
 
 async function allPartitions(admin: Admin) {
-  return (await admin.listTopics()).flatMap(({ name, partitions }) =>
-    partitions.map((each) => ({ ...each, topic: name })),
+  return (await admin.listTopics()).flatMap(({ name, id, partitions }) =>
+    partitions.map((each) => ({ ...each, topic: name, topicId: id })),
   );
 }
 
@@ -70,9 +73,10 @@ export function planFeatureUpdates(updates: readonly FeatureUpdate[]): Plan & { 
 }
 
 export async function planUnregistration(cluster: Cluster, id: BrokerId): Promise<Plan> {
-  const offline = (await allPartitions(new Admin(cluster))).filter(
-    ({ leader, replicas }) => leader < 0 && replicas.includes(id),
-  );
+  const admin = new Admin(cluster);
+  const held = (await allPartitions(admin)).filter(({ replicas }) => replicas.includes(id));
+  const offline = held.filter(({ leader }) => leader < 0);
+  const isUp = availableBrokers(await admin.describeCluster()).includes(id);
   return {
     action: `remove broker ${id} from the cluster`,
     warnings: await replicaLossWarnings(
@@ -81,6 +85,7 @@ export async function planUnregistration(cluster: Cluster, id: BrokerId): Promis
       `Broker ${id} may have the only copy of some records. Until it returns, clients can no longer read or write`,
     ),
     refusal: await missingAlterPermission(cluster),
+    identity: { [`broker ${id}`]: [isUp, held.length > 0, offline.length] },
   };
 }
 

@@ -4,6 +4,7 @@ import { availableOffsets } from '../../../client/admin/availability.ts';
 import type { ConfigChange } from '../../../client/admin/configs.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
+import type { PartitionInfo } from '../../../client/cluster/metadata-cache.ts';
 import { Admin } from '../../../client/public/admin/admin.ts';
 import { addToList } from '../../../common/base/collections/maps.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
@@ -17,27 +18,27 @@ import {
   BROKER_CONFIGS,
   brokerEffects,
   type Effect,
-  type EffectLoss,
   GROUP_CONFIGS,
   groupEffects,
   TOPIC_CONFIGS,
   topicEffects,
 } from './config-effects.ts';
 import { readOverrides, readTransition, type Transition } from './config-transitions.ts';
-import { type DataLoss, whoLosesData } from './data-loss.ts';
+import { whoLosesData } from './data-loss.ts';
 import { whoseWritesFail } from './lost-access.ts';
 import { nameList } from './name-list.ts';
 import type { Plan, Target } from './plan.ts';
+import { topicIdentity } from './preview.ts';
 import { rejectionOf } from './rejections.ts';
+import { type RetentionLoss, retentionTiming } from './retention-timing.ts';
 
 interface AffectedTopic {
   readonly topic: string;
   readonly partitions: readonly TopicPartition[];
+  readonly layout: readonly PartitionInfo[];
   readonly effects: readonly Effect[];
   readonly isTiered: boolean;
 }
-
-type Loss = DataLoss & Pick<EffectLoss, 'olderThanMs'>;
 
 const MAX_SHOWN_TOPICS = 50;
 
@@ -78,6 +79,11 @@ export async function planConfigChange(
   const ofNewTopics = type === 'broker' ? topicEffects({ ...transition, partitions: [], nowMs }) : [];
   const rules = [...topicRules(change, ofNewTopics, topics), ...otherRules(change, transition)];
   if (rules.length === 0) return { action };
+  // A harmless change has no identity, so its confirmation is refused if it has become harmful.
+  const identity = {
+    ...(type === 'topic' && (await topicIdentity(cluster, [change.name]))),
+    [`the effect on ${resourceOf(change)}`]: rules,
+  };
   const refusal = await rejectionOf(admin.alterConfigs([change], { validateOnly: true }).then(allOrThrow));
   if (refusal !== undefined) return { action, refusal };
 
@@ -88,12 +94,19 @@ export async function planConfigChange(
   const victims = await Promise.all([whoLosesData(cluster, losses), whoseWritesFail(cluster, rejections)]);
   const warnings = [...rules, ...victims.flat(), ...internalTopicWarnings(topics)];
   const shrinking = topics.filter(({ effects }) => effects.some(deletesRecords));
-  if (shrinking.length === 0 && !ofNewTopics.some(deletesRecords)) return { action, warnings };
+  if (shrinking.length === 0 && !ofNewTopics.some(deletesRecords)) return { action, warnings, identity };
   const shown = shrinking.length > MAX_SHOWN_TOPICS ? ` (${MAX_SHOWN_TOPICS} are shown)` : '';
   const where = type === 'topic' ? change.name : `${formatCounted(shrinking.length, 'topic')}${shown}, and in new ones`;
-  const plan = { action: `keep fewer records in ${where}`, warnings };
+  const plan = { action: `keep fewer records in ${where}`, warnings, identity };
   if (!countsRecords || shrinking.length === 0) return plan;
-  return { ...plan, targets: await targetsOf(cluster, shrinking.slice(0, MAX_SHOWN_TOPICS), losses) };
+  const limits = shrinking.flatMap(({ effects }) => effects.filter(deletesRecords).map(({ loss }) => loss!));
+  const isTimed = shown === '' && limits.every((each) => (each.olderThanMs ?? each.beyondBytes) !== undefined);
+  const expired = losses.filter(({ cause }) => cause === 'retention');
+  return {
+    ...plan,
+    targets: await targetsOf(cluster, shrinking.slice(0, MAX_SHOWN_TOPICS), losses),
+    consequences: isTimed ? await retentionTiming(cluster, shrinking, { limits, losses: expired }) : [],
+  };
 }
 
 function actionOf(change: ConfigChange): string {
@@ -130,6 +143,7 @@ async function affectedTopics(
       return {
         topic,
         partitions: partitions.map(({ partition }) => ({ topic, partition })),
+        layout: partitions,
         effects: topicEffects(state),
         isTiered: (state.before as Transition['before'])['remote.storage.enable'] === 'true',
       };
@@ -160,7 +174,7 @@ function internalTopicWarnings(topics: readonly AffectedTopic[]): string[] {
   });
 }
 
-async function lossesOf(cluster: Cluster, topics: readonly AffectedTopic[]): Promise<Loss[]> {
+async function lossesOf(cluster: Cluster, topics: readonly AffectedTopic[]): Promise<RetentionLoss[]> {
   const all = topics.flatMap(({ partitions, effects, isTiered }) =>
     effects.flatMap(({ loss }) =>
       loss === undefined ? [] : partitions.map((each) => ({ ...each, ...loss, isTiered })),
@@ -168,7 +182,7 @@ async function lossesOf(cluster: Cluster, topics: readonly AffectedTopic[]): Pro
   );
   const byAge = new Map<number, typeof all>();
   for (const each of all) if (each.olderThanMs !== undefined) addToList(byAge, each.olderThanMs, each);
-  const losses: Loss[] = [];
+  const losses: RetentionLoss[] = [];
   for (const [ageMs, own] of byAge) {
     const firstKept = await firstOffsetsWithin(cluster, own, ageMs);
     for (const each of own) losses.push({ ...each, before: firstKept.get(partitionName(each.topic, each.partition)) });
@@ -212,12 +226,12 @@ async function partitionSizes(cluster: Cluster, topics: readonly string[]): Prom
 async function targetsOf(
   cluster: Cluster,
   topics: readonly AffectedTopic[],
-  losses: readonly Loss[],
+  losses: readonly RetentionLoss[],
 ): Promise<Target[]> {
   const all = topics.flatMap(({ partitions }) => partitions);
   const rangeOf = await readLogRanges(cluster, all).catch(recoverWith(undefined));
   /** NaN while a partition is unavailable. */
-  const count = (parts: readonly (TopicPartition & Pick<Loss, 'before'>)[]): number =>
+  const count = (parts: readonly (TopicPartition & Pick<RetentionLoss, 'before'>)[]): number =>
     parts.reduce((sum, each) => {
       const { start = Number.NaN, end = Number.NaN } = rangeOf?.(each) ?? {};
       return sum + Math.max(0, Math.min(end, each.before ?? end) - start);

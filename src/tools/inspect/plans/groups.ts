@@ -2,7 +2,7 @@
 
 import type { GroupMember } from '../../../client/admin/describe-groups.ts';
 import { groupOffsets } from '../../../client/admin/groups.ts';
-import type { PlannedOffset, ResettableOffsets } from '../../../client/admin/reset-offsets.ts';
+import type { OffsetTarget, PlannedOffset, ResettableOffsets } from '../../../client/admin/reset-offsets.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import { forGroups } from '../../../client/queue/admin/queues.ts';
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
@@ -15,7 +15,8 @@ import { redriveOwnerOf } from '../redrive-groups.ts';
 import { readGroup } from '../views/group.ts';
 import { type CommittedOffset, whoSkipsRecords } from './data-loss.ts';
 import { nameList } from './name-list.ts';
-import type { Plan } from './plan.ts';
+import type { Identity, Plan } from './plan.ts';
+import { topicIdentity } from './preview.ts';
 import { withRejectedParts } from './rejections.ts';
 
 type Group = Parameters<typeof redriveOwnerOf>[0];
@@ -24,6 +25,8 @@ type GroupWithOffsets = Group & { readonly offsets: readonly CommittedOffset[] }
 const CONCURRENT_REQUESTS = 10;
 const SHARE_RESET =
   "A reset discards a share group's delivery attempts and unwritten dead letters. Every job from the new offset onward is delivered again, including finished ones.";
+const FUTURE_TIME =
+  'That time is in the future. The group skips all earlier records that exist now, but does not wait for that time.';
 const SKIPPED = {
   record: 'The group will not process this record.',
   damage: 'The group will not process the records of this corrupt batch.',
@@ -48,13 +51,24 @@ export async function planGroupDeletion(cluster: Cluster, ids: readonly string[]
   });
   const missing = await inParallel(groups, { limit: CONCURRENT_REQUESTS }, (group) => missingDelete(cluster, group));
   const reasons = missing.filter((reason) => reason !== undefined);
+  const described = await withOffsets(cluster, groups);
   const plan = {
     action: `delete ${formatCounted(groups.length, 'group')} with all committed offsets`,
     targets: groups.map(({ id, type, state }) => ({ group: id, type, state })),
-    ...(await effectsOfLostOffsets(cluster, await withOffsets(cluster, groups))),
+    ...(await effectsOfLostOffsets(cluster, described)),
+    identity: Object.assign({}, ...described.map(groupIdentity)),
     errors,
   };
   return withRejectedParts(plan, reasons, { isAll: reasons.length === groups.length });
+}
+
+/**
+ * A group has no unique ID, but without members, its offsets change only if someone has used or reset it. That does not hold
+ * for a share group, whose start offsets the brokers advance.
+ */
+function groupIdentity({ id, type, offsets }: Pick<GroupWithOffsets, 'id' | 'type' | 'offsets'>): Identity {
+  const positions = offsets.map(({ topic, partition, offset }) => `${partitionName(topic, partition)}@${offset}`);
+  return { [`group ${id}`]: type === 'share' ? type : positions.sort() };
 }
 
 /** Brokers have no dry run for group changes, so plans check the permissions themselves. */
@@ -106,15 +120,21 @@ export async function planOffsetDeletion(
     })),
     ...(await effectsOfLostOffsets(cluster, [{ ...group, offsets }])),
     refusal: inUse ? `group ${group.id} has members that consume ${inUse.topic}` : await missingDelete(cluster, group),
+    identity: groupIdentity({ ...group, offsets }),
   });
 }
 
 export async function planReset(
   cluster: Cluster,
-  group: string,
-  isShare: boolean,
+  { group, isShare, target }: { readonly group: string; readonly isShare: boolean; readonly target: OffsetTarget },
   changes: readonly PlannedOffset[],
 ): Promise<Plan> {
+  const offsets = changes.flatMap(({ topic, partition, current }) =>
+    current === undefined ? [] : { topic, partition, offset: Number(current) },
+  );
+  const topics = changes.map(({ topic }) => topic);
+  const time = target.to === 'timestamp' ? target.timestamp : undefined;
+  const isFuture = time !== undefined && time > cluster.dependencies.clock.wallMs();
   return withUnreadableTopics(cluster, changes, {
     action: `reset the offsets of group ${group} in ${formatCounted(changes.length, 'partition')}`,
     targets: changes.map((change) => {
@@ -122,9 +142,23 @@ export async function planReset(
       return { topic, partition, currentOffset: current, newOffset: next, records: formatDistance(distanceOf(change)) };
     }),
     // A queue's offsets also cover job state records, so a record count would be misleading.
-    consequences: isShare ? [] : [summaryOf(changes)],
-    warnings: [...(isShare ? [SHARE_RESET] : redriveWarnings({ id: group })), ...outsideLogWarnings(changes)],
+    consequences: [
+      ...(isShare ? [] : [summaryOf(changes)]),
+      ...(time === undefined
+        ? []
+        : [`The time is ${new Date(time).toJSON()?.replace(/T(.*?)(\.000)?Z/, ' $1') ?? time} UTC.`]),
+    ],
+    warnings: [
+      ...(isFuture ? [FUTURE_TIME] : []),
+      ...(isShare ? [SHARE_RESET] : redriveWarnings({ id: group })),
+      ...outsideLogWarnings(changes),
+    ],
     refusal: await missingRead(cluster, group),
+    identity: {
+      ...(await topicIdentity(cluster, topics)),
+      ...groupIdentity({ id: group, type: isShare ? 'share' : undefined, offsets }),
+    },
+    offsets: Object.fromEntries(changes.map(({ topic, partition, next }) => [partitionName(topic, partition), next])),
   });
 }
 
@@ -171,6 +205,7 @@ export async function planRecordSkip(
     consequences: [SKIPPED[skipped.cause], 'The topic does not change.'],
     warnings: redriveWarnings({ id: group }),
     refusal: await missingRead(cluster, group),
+    identity: await topicIdentity(cluster, [topic]),
   };
 }
 

@@ -3,13 +3,16 @@
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import { listDeadLetters } from '../../../client/queue/admin/dead-letters.ts';
 import { MAX_LISTED_DEAD_LETTERS } from '../../../client/queue/admin/limits.ts';
-import type { RedriveRequest } from '../../../client/queue/admin/redrive.ts';
+import { deadLetterTopicOf, type RedriveRequest } from '../../../client/queue/admin/redrive.ts';
 import type { SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
+import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { readLogRanges } from '../cluster/log-ranges.ts';
 import { findJobs, type NamedQueue, type StoredJob, whyNoRetry } from '../job-search.ts';
 import { jobNotFound } from '../jobs.ts';
 import { deadLetterIdOf, shorten } from '../views/queue.ts';
 import type { Plan } from './plan.ts';
+import { topicIdentity, UNKNOWN_OFFSET } from './preview.ts';
 
 export interface JobsPlan extends Plan {
   /** Why the remaining jobs cannot be changed. */
@@ -27,19 +30,24 @@ export async function planRetry(
   ids: readonly string[],
   deadAt?: readonly string[],
 ): Promise<JobsPlan> {
-  const { targets, errors } = select(ids, await findJobs(queue, ids, deadAt), (id, job) => whyNoRetry(queue, id, job));
+  const selected = select(ids, await findJobs(queue, ids, deadAt), (id, job) => whyNoRetry(queue, id, job));
+  const { targets } = selected;
   const consequences = [...new Set(targets.map(({ state }) => (state === 'dead' ? RUNS_AGAIN : RUNS_NOW)))];
-  return { action: `retry ${formatCounted(targets.length, 'job')} of ${queue.topic}`, targets, consequences, errors };
+  return { action: `retry ${formatCounted(targets.length, 'job')} of ${queue.topic}`, consequences, ...selected };
 }
 
 export async function planCancel(queue: NamedQueue, ids: readonly string[]): Promise<JobsPlan> {
-  const { targets, errors } = select(ids, await findJobs(queue, ids), (id, job) =>
+  const selected = select(ids, await findJobs(queue, ids), (id, job) =>
     job && job.finishedAt === undefined ? undefined : jobNotFound(id, 'unfinished job'),
   );
   const consequences = [
     'A cancelled job is not delivered to any group and cannot be retried. If it is running, its abort signal fires.',
   ];
-  return { action: `cancel ${formatCounted(targets.length, 'job')} of ${queue.topic}`, targets, consequences, errors };
+  return {
+    action: `cancel ${formatCounted(selected.targets.length, 'job')} of ${queue.topic}`,
+    consequences,
+    ...selected,
+  };
 }
 
 function select(
@@ -55,19 +63,37 @@ function select(
     if (error === undefined) targets.push({ job: id, state: job!.state, attempts: job!.attempts });
     else errors.push(error);
   }
-  return { targets, errors };
+  // IDs can be reused. A job's state is not part of its identity, because workers change it all the time.
+  const identity = Object.fromEntries(
+    [...jobs].map(([id, job]) => [`job ${id}`, job.uid ?? [job.partition, job.offset]]),
+  );
+  return { targets, errors, identity };
 }
 
 export async function planRedrive(
   cluster: Cluster,
-  { group, topic, from = group, records }: RedriveRequest,
+  { group, topic: named, from = group, records }: RedriveRequest,
 ): Promise<Plan> {
   const consequences = [RUNS_AGAIN];
+  const topic = named ?? (await deadLetterTopicOf(cluster, from, undefined));
+  const identity = await topicIdentity(cluster, [topic]);
   if (records !== undefined) {
     const targets = records.map((place) => ({ id: deadLetterIdOf(place) }));
-    return { action: `send ${formatCounted(records.length, 'dead letter')} to ${group} again`, targets, consequences };
+    return {
+      action: `send ${formatCounted(records.length, 'dead letter')} to ${group} again`,
+      targets,
+      consequences,
+      identity,
+    };
   }
-  const list = await listDeadLetters(cluster, from, { topic, limit: MAX_LISTED_DEAD_LETTERS });
+  // Read the end offsets first, so that the redrive covers no dead letter that the list lacks.
+  const offsets = await endOffsetsOf(cluster, topic);
+  const listed = await listDeadLetters(cluster, from, { topic, limit: MAX_LISTED_DEAD_LETTERS });
+  const endOf = previewedEnds(offsets);
+  const list = {
+    ...listed,
+    letters: listed.letters.filter(({ partition, offset }) => offset < endOf({ topic, partition })),
+  };
   const isComplete = !list.hasMore && list.unavailable.length === 0;
   const count = `${isComplete ? '' : 'at least '}${formatCounted(list.letters.length, 'dead letter')}`;
   const shown = list.letters.length > MAX_SHOWN_DEAD_LETTERS ? ` (the newest ${MAX_SHOWN_DEAD_LETTERS} are shown)` : '';
@@ -78,5 +104,22 @@ export async function planRedrive(
     reason: shorten(deadLetter.reason),
   }));
   // Omit `targets`, because an empty list would mean that there is nothing to redrive.
-  return targets.length === 0 && !isComplete ? { action, consequences } : { action, targets, consequences };
+  return { action, ...((targets.length > 0 || isComplete) && { targets }), consequences, identity, offsets };
+}
+
+async function endOffsetsOf(cluster: Cluster, topic: string): Promise<Plan['offsets']> {
+  const [found] = (await cluster.retrying(undefined, () => cluster.fetchMetadata([topic]))).topics;
+  const partitions = found?.partitions.map(({ partitionIndex: partition }) => ({ topic, partition })) ?? [];
+  const rangeOf = await readLogRanges(cluster, partitions);
+  return Object.fromEntries(
+    partitions.map((each) => [partitionName(topic, each.partition), rangeOf(each)?.end ?? UNKNOWN_OFFSET]),
+  );
+}
+
+/** Where a confirmed redrive stops in each partition, so that jobs that have died since the preview stay dead. */
+export function previewedEnds(offsets: Plan['offsets']): (partition: TopicPartition) => Offset {
+  return ({ topic, partition }) => {
+    const end = offsets === undefined ? UNKNOWN_OFFSET : (offsets[partitionName(topic, partition)] ?? 0);
+    return end === UNKNOWN_OFFSET ? Number.POSITIVE_INFINITY : end;
+  };
 }

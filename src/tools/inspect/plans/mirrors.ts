@@ -1,14 +1,26 @@
 /** Plans for mirror changes. The brokers compute the details, and these functions describe them. */
-import type { MirrorSwitch } from '../../../client/admin/mirror-types.ts';
+import type { MirrorPlan, MirrorSwitch, NewMirror } from '../../../client/admin/mirror-types.ts';
+import type { Cluster } from '../../../client/cluster/cluster.ts';
 import type { Admin } from '../../../client/public/admin/admin.ts';
 import type { Plan } from './plan.ts';
+import { topicIdentity } from './preview.ts';
 
 /** Configs that can make a mirror topic delete records independently of the source. */
 export const DELETES_RECORDS = /^(retention\.(ms|bytes)|cleanup\.policy)$/;
 
-export function planMirrorCreation(name: string, isReverse: boolean): Plan {
-  if (!isReverse) return { action: `create the mirror ${name}` };
-  return { action: 'make these topics read-only, and move the records that the source lacks to other topics' };
+export async function planMirrorCreation(
+  cluster: Cluster,
+  { name, reverse }: NewMirror,
+  { topics }: MirrorPlan,
+): Promise<Plan> {
+  if (!reverse) return { action: `create the mirror ${name}` };
+  return {
+    action: 'make these topics read-only, and move the records that the source lacks to other topics',
+    identity: await topicIdentity(
+      cluster,
+      topics.map((topic) => topic.name),
+    ),
+  };
 }
 
 /** `configs` lists the names of the configs that are set or reset. */
@@ -18,11 +30,15 @@ export async function planMirrorChange(
   verb: string,
   configs: readonly string[],
 ): Promise<Plan> {
-  const { from, state, topicCount } = await admin.describeMirror(name);
+  const { from, state, topicCount, sourceClusterId, topics } = await admin.describeMirror(name);
   const deleting = configs.filter((config) => DELETES_RECORDS.test(config));
   const effect =
     deleting.length > 0 ? `, which lets its topics delete records according to ${deleting.join(' and ')}` : '';
-  return { action: `${verb} the mirror ${name}${effect}`, targets: [{ name, from, state, topics: topicCount }] };
+  return {
+    action: `${verb} the mirror ${name}${effect}`,
+    targets: [{ name, from, state, topics: topicCount }],
+    identity: { [`mirror ${name}`]: [sourceClusterId, topics] },
+  };
 }
 
 /** An empty `topics` selects all of the mirror's topics. */
@@ -37,5 +53,6 @@ export function planMirrorCutover(name: string, topics: readonly string[], dryRu
         ({ subject, message, remedy }) => `${subject}: ${message}${remedy === null ? '' : `. ${remedy}`}`,
       ) ?? [],
     refusal: dryRun.refusal ?? undefined,
+    identity: Object.fromEntries(dryRun.topics.map((topic) => [`topic ${topic.name}`, true])),
   };
 }

@@ -25,6 +25,24 @@ export interface Plan {
   readonly refusal?: string | undefined;
   /** True if the brokers would reject only some of the targets. The warnings say which. */
   readonly failsInPart?: boolean;
+  /** What the action applies to. A confirmation is refused if this changes, so ordinary traffic must not change it. */
+  readonly identity?: Identity;
+  /** By partition name, the offsets that the confirmed action uses, even if records have arrived since. */
+  readonly offsets?: Readonly<Record<string, number>> | undefined;
+}
+
+/** Maps a noun phrase, such as `topic orders`, to a JSON value that distinguishes it from a replacement. */
+export type Identity = Readonly<Record<string, unknown>>;
+
+/** What a confirmation retains of the plan that the user saw. See preview.ts. */
+export interface Preview extends Pick<Plan, 'offsets'> {
+  /** A digest of each value in the plan's identity. */
+  readonly digests: Readonly<Record<string, string>>;
+}
+
+/** A plan as the console sends it to the page. */
+export interface ShownPlan extends Omit<Plan, 'identity' | 'offsets'> {
+  readonly preview: Preview;
 }
 
 /** A table row, keyed by column name. Null means unknown. The console serializes a bigint as a string. */

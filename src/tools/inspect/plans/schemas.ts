@@ -52,6 +52,8 @@ export async function planSchemaDeletion(
     whyReadOnly(registry, subject),
     whyReferenced(registry, deletion, found),
   ]);
+  // Version numbers start over after a permanent deletion, so the newest version's schema ID identifies the subject.
+  const newest = await registry.version(subject, found.at(-1)!, { deleted: permanent }).catch(recoverWith(undefined));
   const removed = { subject, what, permanent, isLive: found.some((each) => live?.includes(each)) };
   const harms = cluster && (await schemaHarms(cluster, removed).catch(recoverWith(undefined)));
   return {
@@ -71,6 +73,7 @@ export async function planSchemaDeletion(
         ? [`If a topic requires ${subject}, its producers can no longer write with the deleted schemas.`]
         : []),
     refusal: readOnly ?? referenced,
+    identity: { [`subject ${subject}`]: [found, newest?.id, removed.isLive] },
   };
 }
 

@@ -9,6 +9,7 @@ import { Admin } from '../../../client/public/admin/admin.ts';
 import { availableBrokers } from '../../../client/public/admin/cluster-state.ts';
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
+import { partitionName } from '../../../common/base/units.ts';
 import { SYSTEM_TOPICS } from '../../../server/config/system-topics.ts';
 import { deletionProblem, topicPolicy } from '../../../server/state/topic-policy.ts';
 import { allowedClusterOperations, allowedTopicOperations } from '../cluster/allowed-operations.ts';
@@ -18,6 +19,7 @@ import { idsOf, readersOf, whoLosesData } from './data-loss.ts';
 import { whoIsCutOff } from './lost-access.ts';
 import { countedNames } from './name-list.ts';
 import type { Plan } from './plan.ts';
+import { topicIdentity, UNKNOWN_OFFSET } from './preview.ts';
 import { withRejectedParts } from './rejections.ts';
 
 const MAX_CHECKED_TOPICS = 100;
@@ -73,6 +75,7 @@ export async function planTopicDeletion(cluster: Cluster, given: readonly string
     warnings: [...systemTopicWarnings(names), ...victims.flat()],
     // Brokers do not report whether a client has the Delete permission on the cluster.
     refusal: missing && `${missing} (unless you have Delete on the cluster)`,
+    identity: Object.fromEntries(topics.map(({ name, id }) => [`topic ${name}`, id])),
     errors: given
       .filter((name) => !existing.has(name))
       .map(
@@ -120,6 +123,7 @@ export function systemTopicWarnings(names: readonly string[]): string[] {
 
 export async function planRecordDeletion(cluster: Cluster, deletions: readonly DeleteRecordsRequest[]): Promise<Plan> {
   const topics = [...new Set(deletions.map(({ topic }) => topic))];
+  const identity = await topicIdentity(cluster, topics);
   const [rangeOf, fixed, missing] = await Promise.all([
     readLogRanges(cluster, deletions),
     whyUntrimmable(cluster, topics).catch(recoverWith(new Map<string, string>())),
@@ -161,8 +165,25 @@ export async function planRecordDeletion(cluster: Cluster, deletions: readonly D
     ],
     warnings: await whoLosesData(cluster, losses),
     refusal: missing,
+    identity,
+    offsets: Object.fromEntries(
+      deletions.map((each) => [partitionName(each.topic, each.partition), rangeOf(each)?.end ?? UNKNOWN_OFFSET]),
+    ),
   };
   return withRejectedParts(plan, reasons, { isAll: deletions.every(isRejected) });
+}
+
+/** Replaces `latest` with the end offsets in the preview, so that records that have arrived since are kept. */
+export function previewedDeletions(
+  deletions: readonly DeleteRecordsRequest[],
+  offsets: Plan['offsets'],
+): readonly DeleteRecordsRequest[] {
+  if (offsets === undefined) return deletions;
+  return deletions.flatMap((each) => {
+    const end = offsets[partitionName(each.topic, each.partition)];
+    if (end === undefined) return [];
+    return each.before === 'latest' && end !== UNKNOWN_OFFSET ? { ...each, before: BigInt(end) } : each;
+  });
 }
 
 /** Maps each topic whose records cannot be deleted to the reason. Omits topics whose configs the user cannot read. */

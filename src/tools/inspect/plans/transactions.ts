@@ -3,16 +3,40 @@ import { describeTransaction, producerOfTransaction } from '../../../client/admi
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import type { TopicPartition } from '../../../common/base/units.ts';
 import type { Plan } from './plan.ts';
+import { topicIdentity } from './preview.ts';
 
 const HIDDEN_RECORDS =
   'Consumers that read only committed records never see the records of the transaction, and continue after them.';
+const FENCED = 'If the producer still runs, it gets an error and has to start again.';
 
-export async function planTermination(cluster: Cluster, transactionalId: string): Promise<Plan> {
-  const { producerId, state, partitions } = await describeTransaction(cluster, transactionalId);
+export interface TerminationPlan extends Plan {
+  /** Undefined if a transaction is open. */
+  readonly whyNoAbort?: string;
+}
+
+export async function planTermination(cluster: Cluster, transactionalId: string): Promise<TerminationPlan> {
+  const { producerId, producerEpoch, startedAt, state, partitions } = await describeTransaction(
+    cluster,
+    transactionalId,
+  );
+  const name = `the transaction of ${transactionalId}`;
+  const targets = [{ transactionalId, producerId, state, partitions: partitions.length }];
+  if (state === 'Ongoing') {
+    return {
+      action: `abort the open transaction of ${transactionalId}, and fence its producer`,
+      targets,
+      consequences: [HIDDEN_RECORDS, FENCED],
+      identity: { [name]: [producerId, producerEpoch, startedAt] },
+    };
+  }
+  const outcome = state.endsWith('Commit') ? 'committed' : 'aborted';
+  const whyNoAbort = state === 'Empty' ? `${transactionalId} has no open transaction` : `${name} is already ${outcome}`;
   return {
-    action: `abort the open transaction of ${transactionalId}, and fence its producer`,
-    targets: [{ transactionalId, producerId, state, partitions: partitions.length }],
-    consequences: [HIDDEN_RECORDS, 'If the producer still runs, it gets an error and has to start again.'],
+    action: `fence the producer of ${transactionalId}`,
+    targets,
+    consequences: [`Nothing is aborted, because ${whyNoAbort}.`, FENCED],
+    identity: { [name]: null },
+    whyNoAbort,
   };
 }
 
@@ -25,5 +49,6 @@ export async function planHangingAbort(
     action: 'abort this transaction, without telling its coordinator',
     targets: [{ topic, partition, startOffset, producerId }],
     consequences: [HIDDEN_RECORDS],
+    identity: { ...(await topicIdentity(cluster, [topic])), 'the producer of the transaction': producerId },
   };
 }

@@ -1,8 +1,11 @@
 /** Plans for SCRAM user changes. A user who can change passwords may still lack permission to list users. */
+
+import type { Acl } from '../../../client/admin/acls.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import { Admin } from '../../../client/public/admin/admin.ts';
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
+import { WILDCARD } from '../../../common/security/acl-types.ts';
 import { SCRAM_MECHANISMS } from '../../../common/security/sasl/scram-keys.ts';
 import {
   type Credential,
@@ -11,6 +14,7 @@ import {
   lockoutWarnings,
   missingAlterPermission,
 } from './cluster-access.ts';
+import { countedNames } from './name-list.ts';
 import type { Plan } from './plan.ts';
 
 export interface PasswordPlan extends Plan {
@@ -35,6 +39,8 @@ export async function planPassword(cluster: Cluster, credential: Credential): Pr
     warnings.push(
       `You are authenticated as ${name} with the old password. Keep the new one, or you lock yourself out.`,
     );
+  const inherited = existing?.length === 0 ? await aclsOf(cluster, name).catch(recoverWith([])) : [];
+  if (inherited.length > 0) warnings.push(`The new user ${name} inherits ${countedAcls(inherited)}.`);
   const change =
     replaces || existing === undefined
       ? `replace the password of the user ${name}`
@@ -45,12 +51,22 @@ export async function planPassword(cluster: Cluster, credential: Credential): Pr
     warnings: [...spaceWarnings(name), ...warnings],
     refusal: await missingAlterPermission(cluster),
     replaces,
+    identity: { [`user ${name}`]: [existing, inherited.map(formatAcl).sort()] },
   };
 }
 
-export async function planUserDeletion(cluster: Cluster, name: string, mechanisms: readonly string[]): Promise<Plan> {
-  const admin = new Admin(cluster);
-  const users = await admin.listUsers().catch(recoverWith(undefined));
+export interface UserDeletionPlan extends Plan {
+  /** The ACLs that a new user with this name would inherit. Empty if the user keeps a password. */
+  readonly acls: readonly Acl[];
+}
+
+export async function planUserDeletion(
+  cluster: Cluster,
+  name: string,
+  mechanisms: readonly string[],
+  { deleteAcls = false }: { readonly deleteAcls?: boolean | undefined } = {},
+): Promise<UserDeletionPlan> {
+  const users = await new Admin(cluster).listUsers().catch(recoverWith(undefined));
   const existing = SCRAM_MECHANISMS.map((mechanism) => ({ name, mechanism })).filter(
     (credential) => users === undefined || hasCredential(users, credential),
   );
@@ -61,11 +77,21 @@ export async function planUserDeletion(cluster: Cluster, name: string, mechanism
     });
   }
   const kept = existing.find((credential) => !deletedCredentials.includes(credential));
-  const warnings = await lockoutWarnings(cluster, users ?? [], { deletedCredentials });
-  const acls = kept === undefined ? await admin.describeAcls({ principal: `User:${name}` }).catch(recoverWith([])) : [];
+  const reading = kept === undefined ? aclsOf(cluster, name) : Promise.resolve([]);
+  const acls = await reading.catch(deleteAcls ? recoverWith([], 'SECURITY_DISABLED') : recoverWith([]));
+  const deletedAcls = deleteAcls ? acls : [];
+  // Deleting the password closes the connections that would delete the ACLs, and the reverse order can revoke Alter.
+  if (deletedAcls.length > 0 && hasCredential(deletedCredentials, currentCredential(cluster))) {
+    throw new SluiceError('INVALID_ARGUMENT', 'you cannot delete your own password and ACLs together', {
+      remedy: 'Authenticate as another user.',
+    });
+  }
+  const warnings = await lockoutWarnings(cluster, users ?? [], { deletedCredentials, deletedAcls });
   if (acls.length > 0)
     warnings.push(
-      `This leaves ${formatCounted(acls.length, 'ACL')} for ${name} in place, which a new user with the same name would inherit.`,
+      deleteAcls
+        ? `This also deletes ${countedAcls(acls)}. That affects every client that authenticates as ${name}, even without a password.`
+        : `This leaves ${formatCounted(acls.length, 'ACL')} for ${name} in place, which a new user with the same name would inherit.`,
     );
   return {
     action: `delete ${formatCounted(deletedCredentials.length, 'password')} of user ${name}`,
@@ -76,7 +102,24 @@ export async function planUserDeletion(cluster: Cluster, name: string, mechanism
     ],
     warnings,
     refusal: await missingAlterPermission(cluster),
+    acls,
+    identity: { [`user ${name}`]: [users?.filter((user) => user.name === name), deletedAcls.map(formatAcl).sort()] },
   };
+}
+
+/** The ACLs of `User:*` belong to all users, not to a user of that name. */
+async function aclsOf(cluster: Cluster, name: string): Promise<Acl[]> {
+  return name === WILDCARD ? [] : new Admin(cluster).describeAcls({ principal: `User:${name}` });
+}
+
+function countedAcls(acls: readonly Acl[]): string {
+  return countedNames(acls.map(formatAcl).sort(), 'ACL');
+}
+
+/** `allow write on topic orders` */
+export function formatAcl({ permission, operation, resourceType, patternType, resourceName, host }: Acl): string {
+  const resource = `${resourceType} ${patternType === 'prefixed' ? 'prefix ' : ''}${resourceName}`;
+  return `${permission} ${operation} on ${resource}${host === WILDCARD ? '' : ` from ${host}`}`;
 }
 
 export function spaceWarnings(user: string): string[] {

@@ -55,7 +55,11 @@ export async function prune(directory: string, options: PruneOptions): Promise<v
   const [store, keep] = [openBackupStore(directory), wholeNumber('--keep', options.keep, 1)];
   const makePlan = async () => {
     const plan = await pruneBackups(store, { keep, dryRun: true });
-    return { action: `remove ${describe(plan)}`, targets: plan.backups.map((backup) => ({ backup })) };
+    return {
+      action: `remove ${describe(plan)}`,
+      targets: plan.backups.map((backup) => ({ backup })),
+      identity: Object.fromEntries(plan.backups.map((backup) => [`backup ${backup}`, true])),
+    };
   };
   if (!dryRun) await confirm(options, makePlan);
   const pruned = await pruneBackups(store, { keep, dryRun });

@@ -55,8 +55,15 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
     for (const { topic, partition, next } of changes) printLine(`${topic},${partition},${next}`);
     return;
   }
-  if (changes.length > 0)
-    await confirm(options, () => planReset(cluster, group, offsets.isShare, changes), 'terminal', 'warn');
+  // The recheck only looks for conflicts. The offsets that are committed are those that the user saw.
+  const makePlan = async (_: boolean, isRecheck = false) => {
+    const current = isRecheck ? await read() : offsets;
+    const planned = isRecheck
+      ? await planOffsetReset(cluster, partitions, { target, committed: current.committed })
+      : changes;
+    return planReset(cluster, { group, isShare: current.isShare, target }, planned);
+  };
+  if (changes.length > 0) await confirm(options, makePlan, 'terminal', 'warn');
   if (options.execute) {
     await commitOffsets(offsets, group, changes, json);
   } else {

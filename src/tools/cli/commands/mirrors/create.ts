@@ -40,8 +40,9 @@ export async function createMirror(name: string, options: CreateOptions): Promis
   for (const pattern of [...options.topic, ...options.exclude].filter((each) => each.includes('.*')))
     printMessage(`note: "${pattern}" is not a regular expression: the dot matches only a literal dot`);
   const problems = plan.missingRights.length + plan.conflicts.length;
-  if (problems === 0)
-    await confirm(options, () => planMirrorCreation(name, options.reverse), options.reverse ? 'always' : 'never');
+  const makePlan = async (_: boolean, isRecheck = false) =>
+    planMirrorCreation(cluster, mirror, isRecheck ? await admin.planMirror(mirror) : plan);
+  if (problems === 0) await confirm(options, makePlan, options.reverse ? 'always' : 'never');
   if (options.dryRun || problems > 0) {
     if (options.json) printJson({ ...plan, executed: false });
     if (problems === 0) return printMessage(dryRunMessage());

@@ -19,7 +19,8 @@ import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { formatCounted } from '../../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { REDRIVE_SUFFIX } from '../../../../common/config-names/queues.ts';
-import { planRedrive } from '../../../inspect/plans/jobs.ts';
+import { planRedrive, previewedEnds } from '../../../inspect/plans/jobs.ts';
+import type { Plan } from '../../../inspect/plans/plan.ts';
 import { readableJson } from '../../../inspect/record-text/json-escapes.ts';
 import { deadLetterIdOf, shorten } from '../../../inspect/views/queue.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
@@ -111,10 +112,20 @@ export async function redrive(group: string, options: RedriveOptions): Promise<v
   const makePlan = () => planRedrive(cluster, { group, topic, from: options.from, records });
   if (options.dryRun) return void (await approve(options, makePlan));
   // Like `queues retry`, this does not ask for confirmation when the user has named the jobs.
+  let offsets: Plan['offsets'];
   if (records === undefined) {
-    await confirm(options, () => makePlan().then((plan) => (plan.targets?.length === 0 ? undefined : plan)));
+    await confirm(options, async () => {
+      const plan = await makePlan();
+      if (plan.targets?.length === 0) return undefined;
+      offsets ??= plan.offsets;
+      return plan;
+    });
   }
-  const result = await redriveDeadLetters(cluster, { group, topic, from: options.from, records });
+  const result = await redriveDeadLetters(
+    cluster,
+    { group, topic, from: options.from, records },
+    previewedEnds(offsets),
+  );
   const { sent, skippedCount } = result;
   const skipped = result.skipped.map((each) => ({ id: deadLetterIdOf(each), ...each }));
   if (options.json) printJson({ queue: group, sent, skippedCount, skipped });

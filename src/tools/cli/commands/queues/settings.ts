@@ -5,7 +5,14 @@ import { createQueue } from '../../../../client/queue/queue-setup.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { QueueAction } from '../../../inspect/jobs.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
-import { AFTER_PAUSE, planPause, planQueueCreation, planRateLimit, planResume } from '../../../inspect/plans/queues.ts';
+import {
+  AFTER_PAUSE,
+  checkQueueGroup,
+  planPause,
+  planQueueCreation,
+  planRateLimit,
+  planResume,
+} from '../../../inspect/plans/queues.ts';
 import { formatRateLimit } from '../../../inspect/views/queue.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type SafetyOptions } from '../../input/approve.ts';
@@ -43,6 +50,7 @@ export async function create(queue: string, flags: CreateFlags): Promise<void> {
   };
   await using cluster = await openCluster(flags, 'sluice-queues');
   if (!(await approve(flags, () => planQueueCreation(cluster, queue, options)))) return;
+  await checkQueueGroup(cluster, group);
   await createQueue(cluster, queue, options);
   printDone(flags, { queue, group }, `Queue ${queue} is ready for the workers of group ${group}.`);
 }

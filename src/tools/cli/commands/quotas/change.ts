@@ -1,11 +1,10 @@
 /** `sluice quotas set` and `sluice quotas remove` */
 
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
-import type { QuotaEntity } from '../../../../client/admin/quotas.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { QuotaName } from '../../../../common/security/quotas/quota-names.ts';
-import { planQuotaRemoval, planQuotas } from '../../../inspect/plans/quotas.ts';
+import { planQuotaRemoval, planQuotas, quotasOf } from '../../../inspect/plans/quotas.ts';
 import { entityColumns } from '../../../inspect/views/quotas.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, confirm, type SafetyOptions } from '../../input/approve.ts';
@@ -22,7 +21,7 @@ export async function setQuotas(assignments: readonly string[], options: EntityO
   await using cluster = await openCluster(options, 'sluice-quotas');
   const admin = new Admin(cluster);
   allOrThrow(await admin.alterQuotas([{ entity, set: Object.fromEntries(quotas) }], { validateOnly: options.dryRun }));
-  await confirm(options, () => planQuotas(entity, Object.fromEntries(quotas)), 'never', 'warn');
+  await confirm(options, () => planQuotas(admin, entity, Object.fromEntries(quotas)), 'never', 'warn');
   const rows = [...quotas].map(([quota, value]) => ({ ...entityColumns(entity), quota, value }));
   printRows(rows, { json: options.json, columns: [...ENTITY_COLUMNS, 'quota', 'value'] });
   if (options.dryRun) printMessage(dryRunMessage());
@@ -40,7 +39,7 @@ export async function removeQuotas(names: readonly string[], options: EntityOpti
   const entity = requiredEntity(options);
   await using cluster = await openCluster(options, 'sluice-quotas');
   const admin = new Admin(cluster);
-  const existing = await quotaNamesOf(admin, entity);
+  const existing = Object.keys(await quotasOf(admin, entity));
   const removed = names.length === 0 ? existing : [...new Set(names)];
   const missing = removed.find((name) => !existing.includes(name));
   if (missing !== undefined || removed.length === 0) {
@@ -56,11 +55,4 @@ export async function removeQuotas(names: readonly string[], options: EntityOpti
   allOrThrow(await admin.alterQuotas([{ entity, remove: removed }]));
   const rows = removed.map((quota) => ({ ...entityColumns(entity), quota, removed: true }));
   printRows(rows, { json: options.json, columns: [...ENTITY_COLUMNS, 'quota', 'removed'] });
-}
-
-/** Matches the entity exactly, because a filter for a user also finds the quotas of (user, client id) pairs. */
-async function quotaNamesOf(admin: Admin, entity: QuotaEntity): Promise<readonly string[]> {
-  const size = Object.keys(entity).length;
-  const found = await admin.describeQuotas(entity);
-  return found.filter((each) => Object.keys(each.entity).length === size).flatMap(({ quotas }) => Object.keys(quotas));
 }

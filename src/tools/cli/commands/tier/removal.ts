@@ -34,12 +34,19 @@ interface PurgeOptions extends ClientOptions, OwnershipOptions {
 export async function purge(url: string, options: PurgeOptions): Promise<void> {
   const store = openObjectStore(url, { endpoint: options.endpoint, region: options.region });
   const { result } = await runJob(options, async (job) => {
-    const existing = await listTopics(job.cluster, { signal: job.signal });
-    const topic = await findDeletedTopic(job, store, options.topic, new Set(existing.map(({ id }) => id)));
-    await checkOwner(job, store, topic);
-    if (!options.force) await checkUnneeded(job, store, topic, existing);
-    const plan = planPurge({ topic: topic.topic, id: topic.topicId, objects: topicPrefix(topic) });
-    if (!(await approve(options, () => plan, 'keyboard'))) return undefined;
+    const findUnneeded = async () => {
+      const existing = await listTopics(job.cluster, { signal: job.signal });
+      const found = await findDeletedTopic(job, store, options.topic, new Set(existing.map(({ id }) => id)));
+      await checkOwner(job, store, found);
+      if (!options.force) await checkUnneeded(job, store, found, existing);
+      return found;
+    };
+    const topic = await findUnneeded();
+    const makePlan = async (_: boolean, isRecheck = false) => {
+      const found = isRecheck ? await findUnneeded() : topic;
+      return planPurge({ topic: found.topic, id: found.topicId, objects: topicPrefix(found) });
+    };
+    if (!(await approve(options, makePlan, 'keyboard'))) return undefined;
     await store.put(purgeKey(topic.topicId, { isForced: options.force }), Buffer.alloc(0), { signal: job.signal });
     return topic;
   }).finally(() => store.close());

@@ -7,7 +7,7 @@ import { systemClock } from '../../../../common/base/clock.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { wholeNumberFromJson } from '../../../../common/base/text/json-number.ts';
 import { partitionName } from '../../../../common/base/units.ts';
-import { planRecordDeletion } from '../../../inspect/plans/topics.ts';
+import { planRecordDeletion, previewedDeletions } from '../../../inspect/plans/topics.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type SafetyOptions } from '../../input/approve.ts';
@@ -34,8 +34,14 @@ export async function deleteRecords(names: readonly string[], options: DeleteRec
   const spec = before === undefined ? undefined : parseOffsetSpec('--before', before, systemClock.wallMs());
   const numbers = options.partition.flatMap((text) => numberList('--partition', text));
   await using cluster = await openCluster(options, 'sluice-topics');
-  const deletions = listed ?? (await resolveOffsets(cluster, names, { spec: spec!, numbers }));
-  if (!(await approve(options, () => planRecordDeletion(cluster, deletions), 'keyboard', 'warn'))) return;
+  let deletions: readonly DeleteRecordsRequest[] =
+    listed ?? (await resolveOffsets(cluster, names, { spec: spec!, numbers }));
+  const makePlan = async (isShown: boolean) => {
+    const plan = await planRecordDeletion(cluster, deletions);
+    if (isShown) deletions = previewedDeletions(deletions, plan.offsets);
+    return plan;
+  };
+  if (!(await approve(options, makePlan, 'keyboard', 'warn'))) return;
   printOutcomes(
     await new Admin(cluster).deleteRecords(deletions),
     { json: options.json, columns: ['topic', 'partition', 'startOffset'] },

@@ -26,7 +26,8 @@ export async function createUser(name: string, options: CreateUserOptions): Prom
   const password = given ?? systemRandom.bytes(RANDOM_PASSWORD_BYTES).toString('base64url');
   await using cluster = await openCluster(options, 'sluice-users');
   const plan = await planPassword(cluster, { name, mechanism });
-  if (!(await approve(options, () => plan, plan.replaces ? 'terminal' : 'never', 'warn'))) return;
+  const makePlan = (_: boolean, isRecheck = false) => (isRecheck ? planPassword(cluster, { name, mechanism }) : plan);
+  if (!(await approve(options, makePlan, plan.replaces ? 'terminal' : 'never', 'warn'))) return;
   allOrThrow(await new Admin(cluster).createUsers([{ name, mechanism, password }]));
   const columns = given === undefined ? ['name', 'mechanism', 'password'] : ['name', 'mechanism'];
   printRows([{ name, mechanism, password: given === undefined ? password : null }], { json: options.json, columns });

@@ -8,18 +8,27 @@ import { planUserDeletion } from '../../../inspect/plans/users.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type SafetyOptions } from '../../input/approve.ts';
-import { printRows } from '../../output/output.ts';
+import { printMessage, printRows } from '../../output/output.ts';
 import { scramMechanism } from './mechanism.ts';
 
 interface DeleteUserOptions extends ClientOptions, SafetyOptions {
   readonly mechanism?: string;
+  readonly deleteAcls: boolean;
 }
 
 export async function deleteUser(name: string, options: DeleteUserOptions): Promise<void> {
   const mechanisms = options.mechanism === undefined ? SCRAM_MECHANISMS : [scramMechanism(options.mechanism)];
   await using cluster = await openCluster(options, 'sluice-users');
   const admin = new Admin(cluster);
-  if (!(await approve(options, () => planUserDeletion(cluster, name, mechanisms), 'terminal', 'warn'))) return;
+  const readPlan = () => planUserDeletion(cluster, name, mechanisms, options);
+  let plan = options.deleteAcls ? await readPlan() : undefined;
+  const makePlan = async (isShown: boolean, isRecheck = false) => {
+    plan = await readPlan();
+    if (isShown && !isRecheck && !options.deleteAcls && plan.acls.length > 0)
+      printMessage("note: to delete the user's ACLs too, add --delete-acls");
+    return plan;
+  };
+  if (!(await approve(options, makePlan, 'terminal', 'warn'))) return;
   // Deleting the password in use closes this command's connections, so that one comes last.
   const isInUse = (mechanism: string): boolean => hasCredential([{ name, mechanism }], currentCredential(cluster));
   const inOrder = [...mechanisms.filter((each) => !isInUse(each)), ...mechanisms.filter(isInUse)];
@@ -33,4 +42,5 @@ export async function deleteUser(name: string, options: DeleteUserOptions): Prom
     deleted: true,
   }));
   printRows(rows, { json: options.json, columns: ['name', 'mechanism', 'deleted'] });
+  if (options.deleteAcls && plan?.acls.length) allOrThrow(await admin.deleteAcls(plan.acls));
 }

@@ -25,5 +25,6 @@ export function addUsersCommand(program: Command): void {
     command('delete <user>', 'delete a user and all of their SCRAM credentials, and close their connections'),
   )
     .option('--mechanism <mechanism>', 'delete only the credentials for this mechanism: SCRAM-SHA-256 or SCRAM-SHA-512')
+    .option('--delete-acls', "also delete the user's ACLs, unless the user keeps other credentials", false)
     .action(lazy(async () => (await import('./delete.ts')).deleteUser));
 }

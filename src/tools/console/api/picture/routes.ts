@@ -7,13 +7,13 @@ import type { PartitionInfo, TopicInfo } from '../../../../client/cluster/metada
 import { lagInRecords } from '../../../../common/base/units.ts';
 import type { PartitionOutline } from '../../../../common/protocol/apis/sluice-query.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
+import { readOutlines } from '../../../inspect/cluster/read-outlines.ts';
 import { readAddingReplicas } from '../../../inspect/cluster/replica-status.ts';
 import { redriveOwnerOf } from '../../../inspect/redrive-groups.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import type { GroupState, TopicState } from '../snapshot/cluster-snapshot.ts';
 import { readTopic, topicsOf } from '../views/topics.ts';
 import type { GroupPlace, LogPicture, PictureOrder, ReplicaPicture, TopicPicture } from './picture-types.ts';
-import { readOutlines } from './read-outlines.ts';
 import { readPlaces } from './read-places.ts';
 
 export const pictureRoutes: readonly Route[] = [

@@ -25,6 +25,7 @@ import { commitSkip, planSkip } from '../../../inspect/cluster/next-record.ts';
 import type { StuckPartition } from '../../../inspect/lag/stuck-groups.ts';
 import { planGroupDeletion, planRecordSkip, planReset } from '../../../inspect/plans/groups.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
+import { withPreviewedOffsets } from '../../../inspect/plans/preview.ts';
 import { redriveOwnerOf } from '../../../inspect/redrive-groups.ts';
 import { readGroup, readGroupProgress } from '../../../inspect/views/group.ts';
 import type {
@@ -37,7 +38,7 @@ import type {
   SkipRecordRequest,
   StuckGroupPartition,
 } from '../api-types.ts';
-import { rejectedOnError } from '../plan-routes.ts';
+import { previewIn, rejectedOnError } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type GroupState, perSnapshot, totalLag } from '../snapshot/cluster-snapshot.ts';
 import { createFindings, problemsOf } from './problems.ts';
@@ -214,7 +215,7 @@ async function skipOf({ params, body, cluster }: ApiRequest) {
 const SELECTION = fields<ResetOffsetsRequest['topics'][number]>({ topic: text }, { partitions: list(wholeNumber(0)) });
 
 async function resetOffsets(request: ApiRequest): Promise<OffsetReset[]> {
-  const { planned, commit, isDryRun } = await resetOf(request);
+  const { planned, commit, isDryRun } = await resetOf(request, previewIn(request)?.offsets);
   if (!isDryRun) allOrThrow(await commit(planned));
   return planned.map(({ topic, partition, current, next }) => {
     return { topic, partition, from: current?.toString() ?? null, to: next.toString() };
@@ -222,23 +223,26 @@ async function resetOffsets(request: ApiRequest): Promise<OffsetReset[]> {
 }
 
 async function planOfReset(request: ApiRequest): Promise<Plan> {
-  const { group, isShare, planned } = await resetOf(request);
-  return planReset(request.cluster, group, isShare, planned);
+  const reset = await resetOf(request);
+  return planReset(request.cluster, reset, reset.planned);
 }
 
-async function resetOf({ params, body, cluster }: ApiRequest) {
+async function resetOf({ params, body, cluster }: ApiRequest, previewed?: Plan['offsets']) {
   const checks = { to: text, topics: list(SELECTION), dryRun: flag };
   const { to, topics, dryRun: isDryRun } = checkedBody<ResetOffsetsRequest>(body, checks, {});
-  const target = parseTarget(to);
+  const wanted = parseTarget(to);
   const group = params['id']!;
   const { isShare, committed, commit } = await fromCoordinator(cluster, { kind: 'group', key: group }, () =>
     resettableOffsets(cluster, group),
   );
-  const partitions = await selectedPartitions(cluster, topics);
+  const selected = await selectedPartitions(cluster, topics);
+  const offsets = previewed && withPreviewedOffsets(selected, previewed);
+  const partitions = offsets ?? selected;
+  const target: OffsetTarget = offsets ? { to: 'listed', offsets } : wanted;
   const { unavailable } = await readablePartitions(cluster, partitions);
   if (unavailable.length > 0) throw incompleteResult(unavailable);
   const planned = await planOffsetReset(cluster, partitions, { target, committed });
-  return { group, isShare, planned, commit, isDryRun };
+  return { group, isShare, target, planned, commit, isDryRun };
 }
 
 function parseTarget(text: string): OffsetTarget {

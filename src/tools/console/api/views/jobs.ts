@@ -30,6 +30,7 @@ import {
 import { planCancel, planRetry } from '../../../inspect/plans/jobs.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
 import {
+  checkQueueGroup,
   planPause,
   planQueueCreation,
   planRateLimit,
@@ -139,8 +140,10 @@ async function change(request: ApiRequest, action: QueueAction<void>): Promise<o
   return {};
 }
 
-async function createQueue({ body, admin }: ApiRequest): Promise<object> {
-  await admin.createQueue(...newQueueOf(body));
+async function createQueue({ body, admin, cluster }: ApiRequest): Promise<object> {
+  const [name, options] = newQueueOf(body);
+  await checkQueueGroup(cluster, name);
+  await admin.createQueue(name, options);
   return {};
 }
 

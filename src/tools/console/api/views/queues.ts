@@ -4,12 +4,14 @@ import { listAvailableGroups } from '../../../../client/admin/groups.ts';
 import { fields, listOf, text, wholeNumber } from '../../../../client/base/arguments.ts';
 import { type ListedDeadLetter, listDeadLetters } from '../../../../client/queue/admin/dead-letters.ts';
 import { describeQueue, describeQueues } from '../../../../client/queue/admin/queues.ts';
+import { redriveDeadLetters } from '../../../../client/queue/admin/redrive.ts';
 import type { RecordView } from '../../../../common/records/reader.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
-import { planRedrive } from '../../../inspect/plans/jobs.ts';
+import { planRedrive, previewedEnds } from '../../../inspect/plans/jobs.ts';
 import { queueSummary, queueWorkers } from '../../../inspect/views/queue.ts';
 import type { DeadLetters, QueueDetails, QueueList, RedriveRequest, RedriveResponse } from '../api-types.ts';
+import { previewIn } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type BufferedRecord, type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
 
@@ -109,7 +111,11 @@ const POSITION = fields<NonNullable<RedriveRequest['records']>[number]>(
 );
 
 async function redrive(request: ApiRequest): Promise<RedriveResponse> {
-  const result = await request.admin.redriveDeadLetters(redriveOf(request));
+  const result = await redriveDeadLetters(
+    request.cluster,
+    redriveOf(request),
+    previewedEnds(previewIn(request)?.offsets),
+  );
   return { ...result, skipped: result.skipped.map((each) => ({ ...each, offset: String(each.offset) })) };
 }
 

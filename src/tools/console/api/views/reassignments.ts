@@ -14,7 +14,7 @@ import { checkedBody } from '../../../../server/http/validation.ts';
 import { readMinIsr } from '../../../inspect/cluster/min-isr.ts';
 import { largest, logDirectoriesOf, replicaSizes } from '../../../inspect/cluster/replica-sizes.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
-import { planCancellation, planReassignment } from '../../../inspect/plans/reassignments.ts';
+import { planCancellation, planReassignment, runningReassignments } from '../../../inspect/plans/reassignments.ts';
 import { readReassignmentProgress } from '../../../inspect/views/reassignment-progress.ts';
 import type { Balancer, Done, PlannedReassignment, Reassignment, ReassignRequest } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
@@ -95,15 +95,18 @@ async function removeUnusedThrottle(admin: Admin): Promise<void> {
 
 async function planReplicas({ params, query, admin, cluster }: ApiRequest): Promise<PlannedReassignment[]> {
   const topic = params['name']!;
-  const [described, { brokers }, directories, minIsrs] = await Promise.all([
+  const [described, { brokers }, directories, minIsrs, running] = await Promise.all([
     admin.describeTopics([topic]),
     admin.describeCluster(),
     logDirectoriesOf(cluster, [topic]),
     readMinIsr(admin, [topic]).catch(recoverWith(undefined)),
+    runningReassignments(cluster),
   ]);
   const minIsr = minIsrs?.get(topic) ?? 1;
   const sizes = replicaSizes(directories);
-  const all = allOrThrow(described)[0]!.partitions;
+  // A proposal for a partition that is being moved would replace that move, and often undo it.
+  const moving = new Set(running.filter((each) => each.topic === topic).map(({ partition }) => partition));
+  const all = allOrThrow(described)[0]!.partitions.filter(({ partition }) => !moving.has(partition));
   // A reassignment to a fenced broker could not complete until that broker returns.
   const chosen = selected(query, 'brokers', brokers, ({ id }) => id).filter(({ fenced }) => !fenced);
   const count = Number(query.get('replicas'));

@@ -22,7 +22,7 @@ import { type AclChange, planAclChange } from '../../../inspect/plans/acls.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
 import { planQuotaRemoval, planQuotas } from '../../../inspect/plans/quotas.ts';
 import { validated } from '../../../inspect/plans/rejections.ts';
-import { planPassword, planUserDeletion } from '../../../inspect/plans/users.ts';
+import { planPassword, planUserDeletion, type UserDeletionPlan } from '../../../inspect/plans/users.ts';
 import { DEFAULT_ENTITY, readQuotas } from '../../../inspect/views/quotas.ts';
 import type { Acl, ChangePermissionsRequest, CreateAclRequest, Done, Quota, QuotaEntity, User } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
@@ -59,10 +59,10 @@ export const securityRoutes: readonly Route[] = [
   {
     method: 'POST',
     path: '/api/quotas',
-    plan: ({ admin, body }) => {
+    plan: async ({ admin, body }) => {
       const [entity, set] = [entityIn(body), quotaIn(body)];
       const validate = () => admin.alterQuotas([{ entity, set }], { validateOnly: true }).then(allOrThrow);
-      return validated(planQuotas(entity, set), validate);
+      return validated(await planQuotas(admin, entity, set), validate);
     },
     handle: setQuota,
   },
@@ -95,6 +95,7 @@ function credentialIn(body: unknown): Required<Credential> {
 
 async function saveUser(request: ApiRequest): Promise<Done> {
   const { password } = checkedBody<{ readonly password: string }>(request.body, { password: FILLED }, {});
+  if (isNewWildcard(request.body)) throw invalidRequest(WILDCARD_USER, 'Choose another name.');
   const taken = await takenName(request);
   if (taken !== undefined) {
     const remedy = 'Choose another name, or open the user in the list to change it.';
@@ -106,15 +107,25 @@ async function saveUser(request: ApiRequest): Promise<Done> {
 
 async function planOfUser(request: ApiRequest): Promise<Plan> {
   const plan = await planPassword(request.cluster, credentialIn(request.body));
+  if (isNewWildcard(request.body)) return { ...plan, refusal: WILDCARD_USER };
   const taken = plan.refusal === undefined ? await takenName(request) : undefined;
   return taken === undefined ? plan : { ...plan, refusal: `the user ${taken} already exists` };
 }
 
+const WILDCARD_USER = 'the ACLs of the user * would apply to all users';
+
+function isNewUser(body: unknown): boolean {
+  return checkedBody<{ readonly isNew?: boolean }>(body, {}, { isNew: flag }).isNew === true;
+}
+
+function isNewWildcard(body: unknown): boolean {
+  return isNewUser(body) && credentialIn(body).name === '*';
+}
+
 /** The name of the user, if the request is for a new user and the name is in use. */
 async function takenName({ admin, body }: ApiRequest): Promise<string | undefined> {
-  const { isNew } = checkedBody<{ readonly isNew?: boolean }>(body, {}, { isNew: flag });
   const { name } = credentialIn(body);
-  return isNew && (await admin.listUsers()).some((user) => user.name === name) ? name : undefined;
+  return isNewUser(body) && (await admin.listUsers()).some((user) => user.name === name) ? name : undefined;
 }
 
 const namesFor = (permission: UserPermission) =>
@@ -133,7 +144,7 @@ const PERMISSION_LISTS = fields<UserPermissions>(
 function permissionsIn(body: unknown): AclChange {
   const checks = { name: FILLED, grant: PERMISSION_LISTS, revoke: PERMISSION_LISTS };
   const { name, grant, revoke } = checkedBody<ChangePermissionsRequest>(body, checks, {});
-  if (name === '*') throw invalidRequest('the ACLs of the user * would apply to all users');
+  if (name === '*') throw invalidRequest(WILDCARD_USER);
   return { created: aclsOfPermissions(`User:${name}`, grant), deleted: aclsOfPermissions(`User:${name}`, revoke) };
 }
 
@@ -146,14 +157,19 @@ async function changeAcls({ admin, cluster }: ApiRequest, { created = [], delete
   return {};
 }
 
-function planDeletion({ cluster, body }: ApiRequest): Promise<Plan> {
+function planDeletion({ cluster, body }: ApiRequest): Promise<UserDeletionPlan> {
   const { name, mechanism } = credentialIn(body);
-  return planUserDeletion(cluster, name, [mechanism]);
+  return planUserDeletion(cluster, name, [mechanism], { deleteAcls: deletesAcls(body) });
 }
 
-async function deleteUser({ admin, body }: ApiRequest): Promise<Done> {
-  allOrThrow(await admin.deleteUsers([credentialIn(body)]));
-  return {};
+function deletesAcls(body: unknown): boolean {
+  return checkedBody<{ readonly deleteAcls?: boolean }>(body, {}, { deleteAcls: flag }).deleteAcls === true;
+}
+
+async function deleteUser(request: ApiRequest): Promise<Done> {
+  const deleted = deletesAcls(request.body) ? (await planDeletion(request)).acls : [];
+  allOrThrow(await request.admin.deleteUsers([credentialIn(request.body)]));
+  return changeAcls(request, { deleted });
 }
 
 async function listAcls({ admin }: ApiRequest): Promise<Acl[]> {

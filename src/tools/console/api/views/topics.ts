@@ -17,12 +17,14 @@ import { expiresByTime, reportFutureTimestamps } from '../../../inspect/checks/r
 import { allOffsets } from '../../../inspect/cluster/all-offsets.ts';
 import { logDirectoriesOf } from '../../../inspect/cluster/replica-sizes.ts';
 import { readAddingReplicas, silentReplicas } from '../../../inspect/cluster/replica-status.ts';
+import { topicIdentity } from '../../../inspect/plans/preview.ts';
 import { validated } from '../../../inspect/plans/rejections.ts';
 import {
   planNewPartitions,
   planRecordDeletion,
   planTopicCreation,
   planTopicDeletion,
+  previewedDeletions,
 } from '../../../inspect/plans/topics.ts';
 import type {
   AddPartitionsRequest,
@@ -35,7 +37,7 @@ import type {
   TopicSummary,
   TopicTier,
 } from '../api-types.ts';
-import { rejectedOnError } from '../plan-routes.ts';
+import { previewIn, rejectedOnError } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import {
   type ClusterSnapshot,
@@ -74,10 +76,10 @@ export const topicRoutes: readonly Route[] = [
   {
     method: 'POST',
     path: '/api/topics/:name/partitions',
-    plan: ({ admin, params, body }) => {
+    plan: async ({ admin, cluster, params, body }) => {
       const [name, count] = [params['name']!, countOf(body)];
       const validate = () => admin.createPartitions([{ name, count }], { validateOnly: true }).then(allOrThrow);
-      return validated(planNewPartitions(name, count), validate);
+      return validated({ ...planNewPartitions(name, count), identity: await topicIdentity(cluster, [name]) }, validate);
     },
     handle: addPartitions,
   },
@@ -275,7 +277,8 @@ function countOf(body: unknown): number {
 }
 
 async function emptyTopic(request: ApiRequest): Promise<Done> {
-  allOrThrow(await request.admin.deleteRecords(await allRecordsOf(request)));
+  const deletions = previewedDeletions(await allRecordsOf(request), previewIn(request)?.offsets);
+  allOrThrow(await request.admin.deleteRecords(deletions));
   return {};
 }
 

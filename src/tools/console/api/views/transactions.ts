@@ -4,8 +4,10 @@ import { isUnavailable } from '../../../../client/admin/availability.ts';
 import * as transactions from '../../../../client/admin/transactions.ts';
 import { text, wholeNumber } from '../../../../client/base/arguments.ts';
 import { silentBrokers } from '../../../../client/cluster/silent-brokers.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
+import type { Plan } from '../../../inspect/plans/plan.ts';
 import { planHangingAbort, planTermination } from '../../../inspect/plans/transactions.ts';
 import { readTransaction } from '../../../inspect/views/transaction.ts';
 import type {
@@ -15,6 +17,7 @@ import type {
   TransactionDetails,
   TransactionSummary,
 } from '../api-types.ts';
+import { previewIn } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 export const transactionRoutes: readonly Route[] = [
@@ -23,7 +26,7 @@ export const transactionRoutes: readonly Route[] = [
   {
     method: 'POST',
     path: '/api/transactions/:id/abort',
-    plan: ({ cluster, params }) => planTermination(cluster, params['id']!),
+    plan: planAbort,
     handle: abortTransaction,
   },
   { method: 'GET', path: '/api/hanging-transactions', handle: findHanging },
@@ -43,7 +46,16 @@ function describeTransaction({ cluster, params }: ApiRequest): Promise<Transacti
   return readTransaction(cluster, params['id']!);
 }
 
-async function abortTransaction({ cluster, params }: ApiRequest): Promise<Done> {
+/** Unlike `sluice transactions terminate`, the console does not offer to fence an idle producer. */
+async function planAbort({ cluster, params }: ApiRequest): Promise<Plan> {
+  const plan = await planTermination(cluster, params['id']!);
+  return { ...plan, refusal: plan.whyNoAbort };
+}
+
+async function abortTransaction(request: ApiRequest): Promise<Done> {
+  const { cluster, params } = request;
+  const refusal = previewIn(request) && (await planAbort(request)).refusal;
+  if (refusal !== undefined) throw new SluiceError('INVALID_TXN_STATE', `${refusal}, so nothing was changed`);
   await transactions.terminateTransaction(cluster, params['id']!);
   return {};
 }

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { Plan } from '../../../inspect/plans/plan.ts';
+import type { ShownPlan } from '../../../inspect/plans/plan.ts';
 import { type ApiError, asApiError, request } from './api.ts';
 import { useSettled } from './settled.ts';
 
@@ -11,7 +11,7 @@ export interface Change {
 }
 
 export interface PlanState {
-  readonly plan?: Plan;
+  readonly plan?: ShownPlan;
   readonly error?: ApiError;
   /** True if the form has changed, so that `plan` and `error` describe its previous values. */
   readonly isPending: boolean;
@@ -22,21 +22,25 @@ export function sendChange<Result>({ method, url, body = {} }: Change, signal?: 
   return request(url, { method, body, signal });
 }
 
+export function withFields(change: Change, fields: object): Change {
+  return { ...change, body: { ...(change.body as object | undefined), ...fields } };
+}
+
 /** Fetches a dry run of the change, and fetches it again whenever the user edits the change. */
 export function usePlan(change: Change | undefined): PlanState {
   const wanted = change && JSON.stringify(change);
   const settled = useSettled(wanted);
-  const [loaded, setLoaded] = useState<{ of: string; plan?: Plan; error?: ApiError }>();
+  const [loaded, setLoaded] = useState<{ of: string; plan?: ShownPlan; error?: ApiError }>();
   const [reloads, setReloads] = useState(0);
   const reload = (): void => {
     setLoaded(undefined);
-    setReloads(reloads + 1);
+    setReloads((count) => count + 1);
   };
   useEffect(() => {
     if (settled === undefined) return;
     const asked: Change = JSON.parse(settled);
     const outdated = new AbortController();
-    void sendChange<Plan>({ ...asked, url: asked.url.replace('/api/', '/api/plans/') }, outdated.signal)
+    void sendChange<ShownPlan>({ ...asked, url: asked.url.replace('/api/', '/api/plans/') }, outdated.signal)
       .then(
         (plan) => ({ plan }),
         (error) => ({ error: asApiError(error) }),

@@ -1,8 +1,9 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { asApiError } from '../browser/api.ts';
 import { copy } from '../browser/clipboard.ts';
 import { notify } from '../browser/notices.ts';
-import { type Change, sendChange, usePlan } from '../browser/plan.ts';
+import { type Change, sendChange, usePlan, withFields } from '../browser/plan.ts';
 import { reloadAll } from '../browser/resource.ts';
 import { session } from '../browser/session.ts';
 import { useSubmit } from '../browser/submit.ts';
@@ -92,8 +93,8 @@ export interface ChangeDialogProps<Result> {
   readonly change: Change | 'only adds';
   /** Omits the plan's table, because the form already shows what the change affects. */
   readonly hasOwnTable?: boolean;
-  /** Applies the change, for cases where sending `change` is not enough. */
-  readonly onApply?: () => Promise<Result>;
+  /** Applies the change, for cases where sending `change` is not enough. `confirmed` is `change` with its preview. */
+  readonly onApply?: (confirmed: Change) => Promise<Result>;
   readonly onApplied?: (result: Result) => void;
   /** The confirmation message. */
   readonly done: string | ((result: Result) => string);
@@ -109,7 +110,13 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
   const plan = usePlan(change);
   const [typed, setTyped] = useState('');
   const { error, isBusy, onSubmit } = useSubmit(async () => {
-    const result = await (onApply?.() ?? sendChange<Result>(change!));
+    const confirmed = change && withFields(change, { preview: plan.plan?.preview });
+    const result = await (onApply ?? sendChange<Result>)(confirmed!).catch((reason: unknown) => {
+      // A failed attempt may have changed something, or found that the cluster has changed.
+      plan.reload();
+      if (asApiError(reason).code === 'PREVIEW_OUTDATED') setTyped('');
+      throw reason;
+    });
     props.onApplied?.(result);
     onClose();
     notify(typeof done === 'string' ? done : done(result));

@@ -1,3 +1,4 @@
+import { formatZone } from '../model/format.ts';
 import { fromInputTime, toInputTime } from '../pages/records/query.ts';
 import { TextField } from './controls.tsx';
 
@@ -6,10 +7,12 @@ export function PositionField({
   kind,
   value,
   onInput,
+  showsZone = false,
 }: {
   kind: string;
   value: string;
   onInput: (value: string) => void;
+  showsZone?: boolean;
 }) {
   switch (kind) {
     case 'time':
@@ -19,6 +22,7 @@ export function PositionField({
           type="datetime-local"
           value={toInputTime(value)}
           onInput={(text) => onInput(fromInputTime(text))}
+          hint={showsZone ? `In your time zone, ${formatZone(value === '' ? Date.now() : Number(value))}` : undefined}
           isRequired
           hasFocus
         />

@@ -10,8 +10,7 @@ import {
   type UserPermissions,
 } from '../../../../../common/security/user-permissions.ts';
 import type { Acl, ChangePermissionsRequest, SaveUserRequest, TopicSummary, User } from '../../../api/api-types.ts';
-import { request } from '../../browser/api.ts';
-import { type Change, sendChange, usePlan } from '../../browser/plan.ts';
+import { type Change, sendChange, usePlan, withFields } from '../../browser/plan.ts';
 import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
 import { Button, Select, TextField } from '../../components/controls.tsx';
@@ -47,9 +46,9 @@ function CreateUser({ onClose }: { onClose: () => void }) {
   const form = usePermissionsForm(name);
   if (isClosed) return <PasswordDialog user={created.current!} onClose={onClose} />;
   const isTaken = created.current === undefined && users?.some((user) => user.name === name) === true;
-  const create = async (): Promise<void> => {
+  const create = async (confirmed: Change): Promise<void> => {
     const body = { name, mechanism, password: password || randomPassword, isNew: true };
-    if (created.current === undefined) await request('/api/users', { method: 'POST', body });
+    if (created.current === undefined) await sendChange(withFields(confirmed, body));
     created.current ??= body;
     await form.save();
   };
@@ -62,7 +61,9 @@ function CreateUser({ onClose }: { onClose: () => void }) {
       action={created.current === undefined ? 'Create user' : 'Save permissions'}
       isWide
       command={name === '' || isTaken || !form.isValid ? undefined : steps.join(' && ')}
-      change={created.current === undefined ? passwordChange(name, mechanism) : form.change}
+      change={
+        created.current === undefined ? withFields(passwordChange(name, mechanism), { isNew: true }) : form.change
+      }
       hasOwnTable
       onApply={create}
       done={`Created user ${name}.`}
@@ -108,9 +109,9 @@ function ChangeUser({ user: { name, mechanism }, onClose }: { user: User; onClos
   const form = usePermissionsForm(name);
   const steps = password === '' ? form.commands : [...form.commands, commands.value.saveUser({ name, mechanism })];
   // Change the password last, because changing one's own password ends the session.
-  const save = async (): Promise<void> => {
+  const save = async (confirmed: Change): Promise<void> => {
     await form.save();
-    if (password !== '') await request('/api/users', { method: 'POST', body: { name, mechanism, password } });
+    if (password !== '') await sendChange(withFields(confirmed, { password }));
   };
   return (
     <ChangeDialog

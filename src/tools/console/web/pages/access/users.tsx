@@ -1,14 +1,15 @@
-import { useMemo } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { permissionsOfAcls } from '../../../../../common/security/user-permissions.ts';
 import type { Acl, User } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
+import { Check } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { type DeleteProps, EditableList } from '../../components/editable-list.tsx';
 import { hasFeature } from '../../components/feature.tsx';
 import { type Column, fieldColumn, numberColumn } from '../../components/table.tsx';
 import { Name } from '../../components/text.tsx';
-import { formatCount } from '../../model/format.ts';
+import { formatCount, plural } from '../../model/format.ts';
 import { permissionLines } from '../../model/permission-fields.ts';
 import { UserForm } from './user-form.tsx';
 
@@ -57,16 +58,32 @@ export function UsersPage() {
 }
 
 function DeleteUser({ row: { name, mechanism }, onClose }: DeleteProps<User>) {
+  const users = useResource<User[]>('/api/users').data;
+  const acls = useResource<Acl[]>(hasFeature('acls') ? '/api/acls' : undefined).data;
+  const [isChecked, setChecked] = useState(false);
+  const isLast = users?.every((user) => user.name !== name || user.mechanism === mechanism) ?? false;
+  const leftover =
+    (isLast && name !== '*' && acls?.filter(({ principal }) => principal === `User:${name}`).length) || 0;
+  const body = { name, mechanism, deleteAcls: isChecked && leftover > 0 };
+  const what = isLast ? `user ${name}` : `the ${mechanism} credential of ${name}`;
   return (
     <ChangeDialog
-      title={`Delete user ${name}`}
-      action="Delete user"
-      command={commands.value.deleteUser({ name, mechanism })}
+      title={`Delete ${what}`}
+      action={isLast ? 'Delete user' : 'Delete credential'}
+      command={commands.value.deleteUser(body)}
       isDangerous
-      change={{ method: 'DELETE', url: '/api/users', body: { name, mechanism } }}
+      change={{ method: 'DELETE', url: '/api/users', body }}
       hasOwnTable
-      done={`Deleted user ${name}.`}
+      done={`Deleted ${what}${body.deleteAcls ? ` and ${plural(leftover, 'ACL')}` : ''}.`}
       onClose={onClose}
-    />
+    >
+      {leftover > 0 && (
+        <Check
+          label={`Also delete the user's ${plural(leftover, 'ACL')}`}
+          isChecked={isChecked}
+          onChange={setChecked}
+        />
+      )}
+    </ChangeDialog>
   );
 }

@@ -1,10 +1,16 @@
 import { useState } from 'preact/hooks';
-import type { Broker, PlannedReassignment, ReassignRequest, TopicDetails } from '../../../api/api-types.ts';
+import type {
+  Broker,
+  PlannedReassignment,
+  Reassignment,
+  ReassignRequest,
+  TopicDetails,
+} from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
 import { Check, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
-import { Loaded } from '../../components/messages.tsx';
+import { Loaded, Message } from '../../components/messages.tsx';
 import { PreviewTable } from '../../components/partition-columns.tsx';
 import type { Column } from '../../components/table.tsx';
 import { formatBytes, plural } from '../../model/format.ts';
@@ -58,6 +64,7 @@ function selectedPartitions({ partitions }: Proposal, topic: TopicDetails): numb
 export function ReassignDialog({ topic, partition, from, onClose }: ReassignDialogProps) {
   const details = useResource<TopicDetails>(buildUrl(['api', 'topics', topic]), Number.POSITIVE_INFINITY);
   const brokers = useResource<Broker[]>('/api/brokers', Number.POSITIVE_INFINITY);
+  const running = useResource<Reassignment[]>('/api/reassignments').data?.filter((each) => each.topic === topic) ?? [];
   const [draft, setDraft] = useState<Draft>({
     partitions: partition === undefined ? '' : String(partition),
     brokers: undefined,
@@ -87,6 +94,7 @@ export function ReassignDialog({ topic, partition, from, onClose }: ReassignDial
       done={`Started reassigning ${plural(moves?.length ?? 0, 'partition')}.`}
       onClose={onClose}
     >
+      {running.length > 0 && <RunningMoves moves={running} />}
       <Loaded resource={details}>
         {(found) => (
           <Loaded resource={brokers}>
@@ -101,7 +109,11 @@ export function ReassignDialog({ topic, partition, from, onClose }: ReassignDial
           </Loaded>
         )}
       </Loaded>
-      {url !== undefined && <Loaded resource={plan}>{(planned) => <ReassignmentPreview moves={planned} />}</Loaded>}
+      {url !== undefined && (
+        <Loaded resource={plan}>
+          {(planned) => <ReassignmentPreview moves={planned} isMoving={running.length > 0} />}
+        </Loaded>
+      )}
     </ChangeDialog>
   );
 }
@@ -183,8 +195,32 @@ const COLUMNS: readonly Column<PlannedReassignment>[] = [
   },
 ];
 
-function ReassignmentPreview({ moves }: { moves: readonly PlannedReassignment[] }) {
-  if (moves.length === 0) return <p role="status">The replicas are already assigned this way.</p>;
+const MAX_SHOWN_MOVES = 5;
+
+function RunningMoves({ moves }: { moves: readonly Reassignment[] }) {
+  const more = moves.length - MAX_SHOWN_MOVES;
+  return (
+    <Message tone="warning">
+      {moves.slice(0, MAX_SHOWN_MOVES).map(({ partition, replicas, removing, remainingBytes }) => {
+        const target = replicas.filter((id) => !removing.includes(id));
+        return (
+          <p key={partition}>
+            Partition {partition} is moving to {target.length === 1 ? 'broker' : 'brokers'} {target.join(', ')}, with{' '}
+            {remainingBytes === null ? 'an unknown amount' : formatBytes(remainingBytes)} left to copy.
+          </p>
+        );
+      })}
+      {more > 0 && <p>And {plural(more, 'more partition')}.</p>}
+      <p>Moving partitions are left out below. To send one elsewhere, first stop its move on the Brokers page.</p>
+    </Message>
+  );
+}
+
+function ReassignmentPreview({ moves, isMoving }: { moves: readonly PlannedReassignment[]; isMoving: boolean }) {
+  if (moves.length === 0)
+    return (
+      <p role="status">{isMoving ? 'There is nothing else to move.' : 'The replicas are already assigned this way.'}</p>
+    );
   return (
     <PreviewTable
       label="Replicas before and after"

@@ -1,7 +1,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import { ReassignmentThroughput } from '../../../../inspect/views/reassignment-throughput.ts';
 import type { Reassignment, ReassignRequest } from '../../../api/api-types.ts';
-import { sendChange } from '../../browser/plan.ts';
+import { type Change, sendChange } from '../../browser/plan.ts';
 import { reloadAll, useResource } from '../../browser/resource.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
@@ -111,9 +111,9 @@ function CancelDialog({ moves, isAll, onClose }: CancelDialogProps) {
     moves: moves.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
   };
   const change = { method: 'POST', url: '/api/reassignments', body } as const;
-  const cancel = async (): Promise<void> => {
+  const cancel = async (confirmed: Change): Promise<void> => {
     try {
-      await sendChange(change);
+      await sendChange(confirmed);
     } catch (error) {
       // The reassignment may have completed in the meantime, so refresh the list.
       void reloadAll();

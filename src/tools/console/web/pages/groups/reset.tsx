@@ -83,7 +83,7 @@ function ResetFields({ group, draft, onChange }: ResetFieldsProps) {
           ]}
           onChange={(value) => onChange({ target: value, position: '' })}
         />
-        <PositionField kind={target} value={draft.position} onInput={(position) => onChange({ position })} />
+        <PositionField kind={target} value={draft.position} onInput={(position) => onChange({ position })} showsZone />
       </div>
       <div class="form-row">
         <Select

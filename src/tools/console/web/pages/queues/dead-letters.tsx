@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { QueueDetails, RedriveRequest, RedriveResponse } from '../../../api/api-types.ts';
 import { ApiError } from '../../browser/api.ts';
-import { sendChange } from '../../browser/plan.ts';
+import { type Change, sendChange } from '../../browser/plan.ts';
 import { reloadAll } from '../../browser/resource.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
@@ -22,8 +22,8 @@ export function RedriveAll({ queue: { id, dead } }: { queue: QueueDetails }) {
 
 export function RedriveDialog({ id, body, onClose }: { id: string; body: RedriveRequest; onClose: () => void }) {
   const change = { method: 'POST', url: buildUrl(['api', 'queues', id, 'redrive']), body } as const;
-  const send = async (): Promise<number> => {
-    const { sent, skippedCount, skipped } = await sendChange<RedriveResponse>(change);
+  const send = async (confirmed: Change): Promise<number> => {
+    const { sent, skippedCount, skipped } = await sendChange<RedriveResponse>(confirmed);
     if (skippedCount === 0) return sent;
     await reloadAll();
     const { partition, offset, reason } = skipped[0]!;

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { ChangeJobsResponse, QueueTarget } from '../../../api/api-types.ts';
 import { ApiError } from '../../browser/api.ts';
-import { sendChange } from '../../browser/plan.ts';
+import { type Change, sendChange } from '../../browser/plan.ts';
 import { reloadAll } from '../../browser/resource.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
@@ -81,8 +81,8 @@ function ActionDialog({ target, action, jobs: chosen, onChanged, onClose }: Acti
   const { title, done } = ACTIONS[action];
   const isCancel = action === 'cancel';
   const change = { method: 'POST', url: queueUrl(target, [isCancel ? 'cancel' : 'retry']), body } as const;
-  const apply = async (): Promise<number> => {
-    const { changed, problems } = await sendChange<ChangeJobsResponse>(change);
+  const apply = async (confirmed: Change): Promise<number> => {
+    const { changed, problems } = await sendChange<ChangeJobsResponse>(confirmed);
     onChanged?.();
     if (problems.length === 0) return changed.length;
     setJobs(jobs.filter(({ id }) => !changed.includes(id)));

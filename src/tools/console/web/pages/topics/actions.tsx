@@ -91,7 +91,7 @@ function EmptyDialog({ topic, onClose }: ActionProps) {
       isDangerous
       typedName={name}
       change={{ method: 'POST', url: buildUrl(['api', 'topics', name, 'empty']) }}
-      done={`Deleted all records in ${name}.`}
+      done={`Deleted the previewed records of ${name}.`}
       onClose={onClose}
     />
   );

@@ -1,14 +1,14 @@
 /**
  * Fetches the segment, tier and replica boundaries of partitions from their leaders. Requires Describe on the topic.
  */
-import type { Cluster } from '../../../../client/cluster/cluster.ts';
-import type { PartitionInfo } from '../../../../client/cluster/metadata-cache.ts';
-import { unlessSilent } from '../../../../client/cluster/silent-brokers.ts';
-import { recoverWith } from '../../../../common/base/errors.ts';
-import type { BrokerId, Offset } from '../../../../common/base/units.ts';
-import { listOffsets } from '../../../../common/protocol/apis/list-offsets.ts';
-import { type PartitionOutline, sluiceQuery } from '../../../../common/protocol/apis/sluice-query.ts';
-import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import type { Cluster } from '../../../client/cluster/cluster.ts';
+import type { PartitionInfo } from '../../../client/cluster/metadata-cache.ts';
+import { unlessSilent } from '../../../client/cluster/silent-brokers.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
+import type { BrokerId, Offset } from '../../../common/base/units.ts';
+import { listOffsets } from '../../../common/protocol/apis/list-offsets.ts';
+import { type PartitionOutline, sluiceQuery } from '../../../common/protocol/apis/sluice-query.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 
 const FIRST_VERSION = 5;
 /** Kafka's special timestamps, and the first version of ListOffsets that has each. */

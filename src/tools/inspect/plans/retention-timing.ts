@@ -1,0 +1,59 @@
+/** Says which records a lower retention limit deletes now, and which later. Brokers delete only whole segments. */
+import type { Cluster } from '../../../client/cluster/cluster.ts';
+import type { PartitionInfo } from '../../../client/cluster/metadata-cache.ts';
+import { formatCounted, formatExactDuration } from '../../../common/base/text/quantities.ts';
+import type { PartitionOutline } from '../../../common/protocol/apis/sluice-query.ts';
+import { readOutlines } from '../cluster/read-outlines.ts';
+import type { EffectLoss } from './config-effects.ts';
+import type { DataLoss } from './data-loss.ts';
+
+export type RetentionLoss = DataLoss & Pick<EffectLoss, 'olderThanMs' | 'beyondBytes'>;
+
+interface LimitedTopic {
+  readonly topic: string;
+  readonly layout: readonly PartitionInfo[];
+}
+
+/** `losses` lists the partitions that exceed one of the `limits`. */
+export async function retentionTiming(
+  cluster: Cluster,
+  topics: readonly LimitedTopic[],
+  { limits, losses }: { readonly limits: readonly EffectLoss[]; readonly losses: readonly RetentionLoss[] },
+): Promise<string[]> {
+  const counts = await Promise.all(
+    topics.map(async ({ topic, layout }) => {
+      const outlines = await readOutlines(cluster, topic, layout);
+      const byPartition = new Map<number, number>();
+      for (const loss of losses.filter((each) => each.topic === topic)) {
+        const count = deletedNow(loss, outlines.get(loss.partition));
+        byPartition.set(loss.partition, Math.max(count, byPartition.get(loss.partition) ?? 0));
+      }
+      return [...byPartition.values()];
+    }),
+  );
+  const count = counts.flat().reduce((sum, each) => sum + each, 0);
+  return [nowSentence(count), ...new Set(limits.map(laterSentence))];
+}
+
+/** An upper bound, or NaN if the partition is unavailable. Apache Kafka does not report its segments. */
+function deletedNow({ olderThanMs, beyondBytes, before }: RetentionLoss, outline?: PartitionOutline): number {
+  if (outline === undefined) return Number.NaN;
+  const { startOffset, highWatermark: end, segmentStarts } = outline;
+  const expired = olderThanMs === undefined ? end : Math.min(end, before ?? Number.NaN);
+  // The active segment goes only if all its records are too old, or if the size limit is zero.
+  const includesActive = olderThanMs === undefined ? beyondBytes === 0 : expired === end;
+  const kept = includesActive ? end : (segmentStarts.findLast((start) => start <= expired) ?? expired);
+  return Math.max(0, kept - startOffset);
+}
+
+function nowSentence(count: number): string {
+  if (Number.isNaN(count)) return 'It is unknown how many records are deleted now.';
+  if (count === 0) return 'No records are deleted now.';
+  return `Up to ${formatCounted(count, 'record')} will be deleted now, at the next retention check.`;
+}
+
+function laterSentence({ olderThanMs }: EffectLoss): string {
+  return olderThanMs === undefined
+    ? 'Later, the oldest segment is deleted whenever the newer ones alone reach the size limit. The active segment stays until segment.bytes or segment.ms closes it.'
+    : `Later, each segment is deleted once its newest record is older than ${formatExactDuration(olderThanMs)}. Until then, its older records stay too.`;
+}
