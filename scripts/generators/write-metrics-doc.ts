@@ -104,9 +104,9 @@ A single failure can trigger several alerts, so investigate node and disk alerts
 
 ## Securing the metrics endpoint
 
-Metrics reveal topic and group names. If all of a node's client listeners authenticate, other machines therefore need a
-token. Until you set one, they get a 403 response, and the node logs a warning at startup. A node with an unauthenticated
-client listener, and a dedicated controller, serve metrics to anyone who can reach the port unless a token is set.
+Metrics reveal topic and group names. If a node authenticates all clients from other machines, they therefore need a
+token. Until you set one, they get a 403 response, and the node logs a warning at startup. Any other node, including
+a dedicated controller, serves metrics to anyone who can reach the port unless a token is set.
 
 When no token is set, requests on the loopback interface must use a host name such as \`localhost\`, which prevents web pages from reading the
 responses. Metrics requests forwarded by the [console's reverse proxy](../guides/console.md#run-behind-a-reverse-proxy) are rejected.

@@ -158,11 +158,15 @@ export function requiresAuthentication(config: BrokerConfig, endpoint: Endpoint)
   return usesSasl(endpoint.protocol) || clientAuthOf(config, endpoint) === 'required';
 }
 
-/** Whether the node has listeners for clients and all of them authenticate, so its operator expects it to be closed. */
-export function authenticatesAllClients(config: BrokerConfig): boolean {
+/**
+ * Whether the node authenticates clients and admits none from other machines without that, so its operator expects it to be
+ * closed to them. An open listener on loopback, as for local tools, does not change that.
+ */
+export function authenticatesRemoteClients(config: BrokerConfig): boolean {
   const listeners = brokerListeners(config);
-  if (!listeners.ok || listeners.endpoints.length === 0) return false;
-  return listeners.endpoints.every((endpoint) => requiresAuthentication(config, endpoint));
+  if (!listeners.ok) return false;
+  const open = listeners.endpoints.filter((endpoint) => !requiresAuthentication(config, endpoint));
+  return open.length < listeners.endpoints.length && open.every(({ host }) => isLoopback(host));
 }
 
 /** The controller listeners that other machines can reach, and that are PLAINTEXT only because the map omits them. */

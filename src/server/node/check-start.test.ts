@@ -35,6 +35,10 @@ test('a secured node rejects an unmapped controller listener, and prints a map t
       { listeners: 'A://:1,C://:2,D://kafka:3', 'controller.listener.names': 'C,D', [MAP]: 'A:SASL_SSL' },
       'A:SASL_SSL,C:PLAINTEXT,D:PLAINTEXT',
     ],
+    [
+      { listeners: 'A://:1,PLAINTEXT://localhost:2,CONTROLLER://:3', [MAP]: 'A:SASL_SSL,PLAINTEXT:PLAINTEXT' },
+      'A:SASL_SSL,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
+    ],
   ];
   for (const [options, map] of cases) {
     const error = refusal(options);
@@ -50,6 +54,7 @@ test('an unmapped controller listener is allowed on loopback, beside an open lis
     { listeners: 'SASL_SSL://:9092,CONTROLLER://localhost:9093' },
     { listeners: 'SASL_SSL://:9092,CONTROLLER://[::1]:9093' },
     { listeners: 'SASL_SSL://:9092,PLAINTEXT://:9094,CONTROLLER://:9093' },
+    { listeners: 'PLAINTEXT://localhost:9092,CONTROLLER://:9093' },
     { listeners: 'SSL://:9092,CONTROLLER://:9093', 'ssl.client.auth': 'requested' },
     { listeners: 'SASL_SSL://:9092', 'process.roles': 'broker', 'controller.quorum.voters': '7@kafka:9093' },
     { listeners: 'CONTROLLER://:9093', 'process.roles': 'controller', 'controller.quorum.voters': '1@kafka:9093' },

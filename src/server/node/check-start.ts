@@ -9,9 +9,9 @@ import { endpointsOf } from '../broker/served-endpoints.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { usesZooKeeper } from '../config/controller-quorum.ts';
 import {
-  authenticatesAllClients,
+  authenticatesRemoteClients,
   brokerListeners,
-  controllerListeners,
+  parseListeners,
   securityProtocols,
   unmappedControllerListeners,
 } from '../config/listeners.ts';
@@ -22,8 +22,7 @@ import { readDirectories } from './identity/node-directories.ts';
 import { nodeIdOf, quorumSettings } from './identity/node-settings.ts';
 
 /** Rejects with the SluiceError that startup would fail with. Read-only, so it is safe while the node is running. */
-export async function checkStart(config: BrokerConfig, dependencies: MountGuardDependencies): Promise<void> {
-  checkConfiguration(config);
+export async function checkDirectories(config: BrokerConfig, dependencies: MountGuardDependencies): Promise<void> {
   new MountGuard(config, dependencies).checkMachine();
   const directories = readDirectories(config, dependencies.fileSystem);
   if (usesZooKeeper(config)) {
@@ -37,26 +36,34 @@ export async function checkStart(config: BrokerConfig, dependencies: MountGuardD
 
 /** The first step of startup. Throws SluiceError INVALID_CONFIG. */
 export function checkConfiguration(config: BrokerConfig): void {
-  checkListenerAuthentication(config);
-  configuredUsers(config);
-  checkAuditFile(config);
+  for (const check of configurationChecks(config)) check();
+}
+
+/** The parts of `checkConfiguration`, which do not depend on each other. */
+export function configurationChecks(config: BrokerConfig): (() => unknown)[] {
+  return [...authenticationChecks(config), () => configuredUsers(config), () => checkAuditFile(config)];
 }
 
 /** Throws SluiceError INVALID_CONFIG. */
 export function checkListenerAuthentication(config: BrokerConfig): void {
-  checkSaslSettings(config, endpointsOf(brokerListeners(config)));
-  checkControllerIsMapped(config);
-  // A single node works even if nobody can authenticate on its controller listener.
+  for (const check of authenticationChecks(config)) check();
+}
+
+function authenticationChecks(config: BrokerConfig): (() => unknown)[] {
+  // Outside a quorum of several, only a controller opens its controller listener, and checks it then.
   const named = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers'] as const;
-  if (named.some((name) => config.get(name).length > 1))
-    checkSaslSettings(config, endpointsOf(controllerListeners(config)));
+  const listeners = named.some((name) => config.get(name).length > 1)
+    ? parseListeners(config)
+    : brokerListeners(config);
+  const ofSasl = endpointsOf(listeners).map((endpoint) => () => checkSaslSettings(config, [endpoint]));
+  return [...ofSasl, () => checkControllerIsMapped(config)];
 }
 
 /** Anyone who reaches a PLAINTEXT controller listener can change the cluster, so a secured node must choose that explicitly. */
 function checkControllerIsMapped(config: BrokerConfig): void {
   const [open] = unmappedControllerListeners(config);
   const protocols = securityProtocols(config);
-  if (open === undefined || typeof protocols === 'string' || !authenticatesAllClients(config)) return;
+  if (open === undefined || typeof protocols === 'string' || !authenticatesRemoteClients(config)) return;
   const { listener } = open;
   const map = [...protocols].map((entry) => entry.join(':')).join(',');
   throw new SluiceError(

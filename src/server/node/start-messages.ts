@@ -1,7 +1,7 @@
 import { formatEndpoint } from '../../common/base/endpoint.ts';
 import { isLoopback } from '../../common/base/ip-address.ts';
 import { hasNativeCrc32c } from '../../common/records/crc32c.ts';
-import { authenticatesAllClients, missingClientAuthOptions, unauthenticatedListeners } from '../config/listeners.ts';
+import { authenticatesRemoteClients, missingClientAuthOptions, unauthenticatedListeners } from '../config/listeners.ts';
 import { libc } from '../system/process/libc.ts';
 import { httpAddress } from './http/http-address.ts';
 import type { NodeContext } from './node-context.ts';
@@ -19,7 +19,7 @@ export function logBrokerStart({ nodeId, logs, logger, config, staticConfig }: N
     logger.warn('Other machines can use this broker without authentication', { listeners: open, remedy });
   }
   const isHttpExposed = !isLoopback(httpAddress(config())?.host ?? 'localhost');
-  if (isHttpExposed && authenticatesAllClients(config()) && config().get('sluice.http.metrics.token') === null) {
+  if (isHttpExposed && authenticatesRemoteClients(config()) && config().get('sluice.http.metrics.token') === null) {
     const remedy = 'Set sluice.http.metrics.token, and have Prometheus send it (docs/reference/metrics.md).';
     logger.warn('Other machines cannot scrape /metrics, because clients must authenticate and no token is set', {
       remedy,

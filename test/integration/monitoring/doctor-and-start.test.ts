@@ -44,6 +44,13 @@ const REJECTED: Readonly<Record<string, Case>> = {
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
     'sasl.jaas.config': 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
   }),
+  'OAuth without keys on the listener of a sole controller': (nodes) => ({
+    listeners: `PLAINTEXT://${nodes.address(1)},CONTROLLER://${nodes.address(1, 'controller')}`,
+    'controller.listener.names': 'CONTROLLER',
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+    'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'sasl.jaas.config': 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
+  }),
   'PLAIN without users': (nodes) => ({ ...listener(nodes, 'SASL_PLAINTEXT'), 'sasl.enabled.mechanisms': 'PLAIN' }),
   Kerberos: (nodes) => ({ ...listener(nodes, 'SASL_PLAINTEXT'), 'sasl.enabled.mechanisms': 'GSSAPI' }),
   'Kerberos between controllers': (nodes) => ({
@@ -52,6 +59,8 @@ const REJECTED: Readonly<Record<string, Case>> = {
     'controller.quorum.voters': [1, 2].map((id) => `${id}@${nodes.address(id, 'controller')}`).join(','),
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
     'sasl.enabled.mechanisms': 'GSSAPI',
+    'sasl.mechanism.controller.protocol': 'PLAIN',
+    'sasl.jaas.config': 'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";',
   }),
   'a listener on an address of another machine': () => ({ listeners: 'PLAINTEXT://192.0.2.1:0' }),
   'an HTTP listener on an address of another machine': () => ({ 'sluice.http.listener': '192.0.2.1:0' }),
@@ -110,6 +119,20 @@ for (const [title, prepare] of Object.entries(REJECTED)) {
     assert.ok(problems[0]!.endsWith(error.message), `doctor: ${problems[0]}\nstart: ${error.message}`);
   });
 }
+
+test('doctor reports all the problems of a file in one run', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  nodes.configure(1);
+  nodes.configure(1, {
+    ...(await REJECTED['client certificates without a truststore']!(nodes)),
+    ...(await REJECTED['OAuth without keys']!(nodes)),
+    listeners: `SSL://${nodes.address(1)},SASL_PLAINTEXT://127.0.0.1:0,CONTROLLER://:0`,
+    'controller.listener.names': 'CONTROLLER',
+  });
+  const problems = await problemsOf(nodes);
+  assert.equal(problems.length, 3, String(problems));
+  assert.match(String(problems), /no keys to verify tokens.*anyone could change the cluster.*has no truststore/);
+});
 
 test('doctor accepts a file before the first start and while the node runs, and creates nothing', async (context) => {
   const nodes = await NodeProcesses.create(context);

@@ -8,10 +8,11 @@ import { openHttpListener } from '../../../src/server/node/http/routes.ts';
 import { startTestBroker } from '../../harness/sluice/test-broker.ts';
 
 const SECURED = { listeners: 'SASL_PLAINTEXT://127.0.0.1:0', 'sasl.enabled.mechanisms': 'SCRAM-SHA-256' };
-const MIXED = { ...SECURED, listeners: `${SECURED.listeners},PLAINTEXT://127.0.0.1:0` };
+const WITH_LOCAL = { ...SECURED, listeners: `${SECURED.listeners},PLAINTEXT://127.0.0.1:0` };
+const OPEN = { listeners: 'PLAINTEXT://127.0.0.1:0' };
 
-test('metrics are private if all client listeners authenticate, and health checks never are', async (context) => {
-  for (const config of [SECURED, MIXED]) {
+test('metrics are private if remote clients must authenticate, and health checks never are', async (context) => {
+  for (const config of [SECURED, WITH_LOCAL, OPEN]) {
     await using broker = await startTestBroker({ config });
     const status = Object.assign(new BrokerStatus(), { services: broker.services });
     const dependencies = { clock: systemClock, logger: silentLogger, status };
@@ -19,7 +20,7 @@ test('metrics are private if all client listeners authenticate, and health check
     context.after(close);
     const headers = { 'x-forwarded-for': '10.0.0.7' };
     const forwarded = await fetch(new URL('/metrics', url), { headers });
-    assert.equal(/authenticates its clients/.test(await forwarded.text()), config === SECURED);
+    assert.equal(/authenticates its clients/.test(await forwarded.text()), config !== OPEN);
     assert.equal((await fetch(new URL('/health/live', url), { headers })).status, 200);
     assert.match(await (await fetch(new URL('/metrics', url))).text(), /^# HELP/);
   }
@@ -31,7 +32,8 @@ test('a node warns at startup if other machines can reach its metrics, but may n
   const cases = [
     [{ ...SECURED, ...exposed }, true],
     [{ ...SECURED, ...exposed, 'sluice.http.metrics.token': 'a-long-random-text' }, false],
-    [{ ...MIXED, ...exposed }, false],
+    [{ ...WITH_LOCAL, ...exposed }, true],
+    [{ ...OPEN, ...exposed }, false],
     [SECURED, false],
   ] as const;
   for (const [config, warns] of cases) {

@@ -62,7 +62,7 @@ export const httpOptions = {
         allowed: '16 to 1024 letters, digits or any of -._~+/=',
       },
     },
-    'If set, requests to /metrics require this bearer token. Without it, a node whose client listeners all authenticate serves metrics only to its own machine. Health checks never require a token.',
+    'If set, requests to /metrics require this bearer token. Without it, a node that authenticates all clients from other machines serves metrics only to its own machine. Health checks never require a token.',
   ),
   'sluice.console.path': string(
     {

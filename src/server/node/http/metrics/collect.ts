@@ -4,7 +4,7 @@ import type { Clock } from '../../../../common/base/clock.ts';
 import { formatEndpoint } from '../../../../common/base/endpoint.ts';
 import { eventLoopLoad } from '../../../../common/base/scheduling/event-loop.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
-import { authenticatesAllClients } from '../../../config/listeners.ts';
+import { authenticatesRemoteClients } from '../../../config/listeners.ts';
 import {
   type Family,
   family,
@@ -46,7 +46,8 @@ export function nodeMetricsRoutes(
     return collector.collect();
   };
   // There are no metrics before the node has its services.
-  const isPrivate = (): boolean => status.services !== undefined && authenticatesAllClients(status.services.config());
+  const isPrivate = (): boolean =>
+    status.services !== undefined && authenticatesRemoteClients(status.services.config());
   return [{ ...metricsRoute(collect, { ...context, isPrivate }), close: () => collector?.close() }];
 }
 

@@ -4,22 +4,28 @@
  * to free ports.
  */
 import { systemClock } from '../../../../common/base/clock.ts';
-import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
 import { silentLogger } from '../../../../common/base/logging/logger.ts';
 import { systemRandom } from '../../../../common/base/random.ts';
 import { nodeTransport } from '../../../../common/network/transport.ts';
 import { outgoingSecurity } from '../../../../server/broker/authentication/outgoing-security.ts';
+import { checkSaslSettings } from '../../../../server/broker/authentication/sasl-settings.ts';
 import { zooKeeperTls } from '../../../../server/broker/authentication/tls-settings.ts';
 import { logDirectories } from '../../../../server/broker/log-options.ts';
 import { openListeners } from '../../../../server/broker/open-listeners.ts';
 import { endpointsOf } from '../../../../server/broker/served-endpoints.ts';
 import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
 import { usesZooKeeper } from '../../../../server/config/controller-quorum.ts';
-import { interBrokerListener, parseListeners } from '../../../../server/config/listeners.ts';
+import {
+  controllerListeners,
+  type Endpoint,
+  interBrokerListener,
+  parseListeners,
+} from '../../../../server/config/listeners.ts';
 import { checkHttpStores } from '../../../../server/http/settings.ts';
 import { brokerConfigsOf, type MetadataImage } from '../../../../server/metadata/image.ts';
 import { metadataLogDirectory } from '../../../../server/metadata/quorums/metadata-log.ts';
-import { checkStart } from '../../../../server/node/check-start.ts';
+import { checkDirectories, configurationChecks } from '../../../../server/node/check-start.ts';
 import { BrokerStatus } from '../../../../server/node/http/broker-status.ts';
 import { httpAddress } from '../../../../server/node/http/http-address.ts';
 import { openHttpListener } from '../../../../server/node/http/routes.ts';
@@ -48,28 +54,60 @@ const dependencies = {
 
 /** Returns the configuration, unless its options are invalid. Throws SluiceError CONFIG_UNREADABLE. */
 export async function checkConfigFile(path: string, findings: Findings): Promise<BrokerConfig | undefined> {
-  let config: BrokerConfig | undefined;
+  let config: BrokerConfig;
   try {
     config = loadConfiguration({ config: path, set: [] });
-    noteIgnored(config.withoutEffect(), findings);
-    await checkHttpListener(config);
-    await checkStart(config, { ...dependencies, stateDirectory: stateDirectory() });
-    const image = storedImage(config);
-    if (image !== undefined && roleOf(config) === 'only') checkAgeOfMetadata(config, image);
-    const live = new LiveConfig(config, nodeIdOf(config), dependencies);
-    if (image !== undefined) live.apply(brokerConfigsOf(image, nodeIdOf(config)));
-    await live.start();
-    const { current } = live;
-    await checkListeners(current);
-    checkOutgoingConnections(current);
-    findings.ok(CHECK, `Sluice can use ${path}`);
   } catch (error) {
-    if (!(error instanceof SluiceError) || error.code === 'CONFIG_UNREADABLE') throw error;
-    if (config === undefined)
-      for (const problem of messageOf(error).split('\n')) findings.error(CHECK, problem, START_REMEDY);
-    else findings.error(CHECK, `Sluice does not start with ${path}: ${error.message}`, error.remedy ?? START_REMEDY);
+    for (const problem of asProblem(error).message.split('\n')) findings.error(CHECK, problem, START_REMEDY);
+    return undefined;
   }
+  noteIgnored(config.withoutEffect(), findings);
+  const problems = await startupProblems(config);
+  for (const { message, remedy } of problems)
+    findings.error(CHECK, `Sluice does not start with ${path}: ${message}`, remedy ?? START_REMEDY);
+  if (problems.length === 0) findings.ok(CHECK, `Sluice can use ${path}`);
   return config;
+}
+
+/** Unlike startup, this continues after a problem, so that the operator learns of all before stopping the node. */
+async function startupProblems(config: BrokerConfig): Promise<SluiceError[]> {
+  const problems: SluiceError[] = [];
+  const attempt = async <Result>(check: () => Result | Promise<Result>): Promise<Result | undefined> => {
+    try {
+      return await check();
+    } catch (error) {
+      const problem = asProblem(error);
+      // Several checks can meet the same cause.
+      if (!problems.some(({ message }) => problem.message.endsWith(message))) problems.push(problem);
+      return undefined;
+    }
+  };
+  await attempt(() => checkHttpListener(config));
+  for (const check of configurationChecks(config)) await attempt(check);
+  const current = await attempt(() => withStoredConfigs(config));
+  // A keystore may be a dynamic config, so the file alone could give false findings.
+  if (current === undefined) return problems;
+  if (roleOf(config) === 'only')
+    await attempt(() => checkSaslSettings(current, endpointsOf(controllerListeners(current))));
+  for (const endpoint of endpointsOf(parseListeners(current))) await attempt(() => checkListener(current, endpoint));
+  await attempt(() => checkOutgoingConnections(current));
+  return problems;
+}
+
+function asProblem(error: unknown): SluiceError {
+  if (!(error instanceof SluiceError) || error.code === 'CONFIG_UNREADABLE') throw error;
+  return error;
+}
+
+/** Checks the directories, and applies the dynamic configs that are stored in them. */
+async function withStoredConfigs(config: BrokerConfig): Promise<BrokerConfig> {
+  await checkDirectories(config, { ...dependencies, stateDirectory: stateDirectory() });
+  const image = storedImage(config);
+  if (image !== undefined && roleOf(config) === 'only') checkAgeOfMetadata(config, image);
+  const live = new LiveConfig(config, nodeIdOf(config), dependencies);
+  if (image !== undefined) live.apply(brokerConfigsOf(image, nodeIdOf(config)));
+  await live.start();
+  return live.current;
 }
 
 async function checkHttpListener(config: BrokerConfig): Promise<void> {
@@ -96,8 +134,8 @@ function checkAgeOfMetadata(config: BrokerConfig, image: MetadataImage): void {
 }
 
 /** Validates hosts, keystores, principal mapping rules and connection limits. */
-async function checkListeners(config: BrokerConfig): Promise<void> {
-  const endpoints = endpointsOf(parseListeners(config)).map((endpoint) => ({ ...endpoint, port: 0 }));
+async function checkListener(config: BrokerConfig, endpoint: Endpoint): Promise<void> {
+  const endpoints = [{ ...endpoint, port: 0 }];
   const listeners = await openListeners({ config, endpoints, handler: () => 'close' }, dependencies);
   await listeners.close({ graceMs: 0 });
 }
