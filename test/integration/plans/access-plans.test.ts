@@ -66,9 +66,10 @@ test('ACL and user commands warn about risky changes on a secured node', async (
   await context.test(
     'an ACL with a wildcard in its name gets a warning, and the fixes that doctor suggests grant no access',
     async (each) => {
-      const line = 'acls create --user ops --topic hr.* --operation read --deny';
-      assert.match(await warnings(line, 'POST', 'acls', DENIAL), /"hr\.\*", so this ACL denies nothing/);
-      assert.match(await said(line), /denies nothing.*\ntry: --topic hr\. --prefixed/);
+      const line = 'acls create --user ops --topic hr.* --operation read';
+      const allowed = { ...DENIAL, permission: 'allow' };
+      assert.match(await warnings(line, 'POST', 'acls', allowed), /"hr\.\*", so this ACL allows nothing/);
+      assert.match(await said(line), /allows nothing.*\ntry: --topic hr\. --prefixed/);
       await using client = new Client({
         brokers,
         tls: { ca },
@@ -77,7 +78,8 @@ test('ACL and user commands warn about risky changes on a secured node', async (
       const { mock } = each.mock.method(process, 'emitWarning', () => undefined);
       await client.admin().createAcls([{ ...DENIAL, permission: 'allow', operation: 'describeConfigs' }]);
       assert.match(String(mock.calls[0]?.arguments[0]), /allows nothing/);
-      assert.match(await said('acls create --user ops --topic hr.* --operation write'), /allows nothing/);
+      await client.admin().createAcls([DENIAL]);
+      assert.match(String(mock.calls[1]?.arguments[0]), /denies nothing/);
       const { findings } = await sluice.json<{ findings: Finding[] }>('doctor', ['doctor']);
       for (const command of findings.filter(({ check }) => check === 'acl-name').flatMap(({ commands }) => commands!))
         await runLines(command.replaceAll("'", ''), sluice, home);

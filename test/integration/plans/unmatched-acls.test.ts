@@ -5,7 +5,7 @@ import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../../harness/sluice/test-broker.ts';
 
-test('acls create claims a loss of access exactly for the deny ACLs that match, and warns about the others', async () => {
+test('acls create claims a loss of access exactly for the deny ACLs that match, and rejects or warns about the others', async () => {
   const broker = await startTestBroker({
     config: {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -32,13 +32,15 @@ test('acls create claims a loss of access exactly for the deny ACLs that match, 
     const topic = `topic-${index}`;
     await run(`topics create ${topic}`);
     const { code, stderr } = await run(`acls create --deny --topic ${topic} --operation write ${flags}`);
-    assert.equal(code, 0, stderr);
+    assert.equal(code, /localhost|0\.\*|user:/.test(flags) ? 2 : 0, stderr);
     assert.match(stderr, warning ?? /can no longer write/);
     assert.doesNotMatch(stderr, warning ? /can no longer|blocks every/ : /matches/);
     await eventually(async () => assert.equal((await run(`produce ${topic}`)).code, warning ? 0 : 1, flags));
   }
   const literal = await run('acls create --deny --user ANONYMOUS --topic hr.* --operation write');
-  assert.doesNotMatch(literal.stderr, /can no longer/);
+  assert.equal(literal.code, 2);
+  assert.match(literal.stderr, /denies nothing.*\ntry: --topic hr\. --prefixed/);
+  assert.doesNotMatch((await run('acls list')).stdout, /hr\.|localhost|user:/);
   await run('acls delete --user * --topic * --operation all --yes');
   for (const user of ['*.shop.example', 'Group:devs'])
     await run(`acls create --user ${user} --topic topic-0 --operation write`);

@@ -12,6 +12,11 @@ export function unmatchedWarnings({ host, principal }: Acl): string[] {
   return problem === undefined ? warnings : [...warnings, problem];
 }
 
+/** Whether that is certain. A name can contain a `*`, and Kafka's plugins have principal types of their own. */
+export function matchesNoClient({ host, principal }: Acl): boolean {
+  return !canMatchHost(host) || (/^\s*user\s*:/i.test(principal) && !principal.startsWith('User:'));
+}
+
 export function canMatchPrincipal(principal: string): boolean {
   return principalProblem(principal) === undefined;
 }
