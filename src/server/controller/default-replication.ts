@@ -21,14 +21,23 @@ export function withDefaultReplication(topic: NewTopic, image: MetadataImage, co
   if (config.hasExplicitValue('default.replication.factor'))
     return { ...topic, replicationFactor: config.get('default.replication.factor') };
   const replicationFactor = possibleReplicas(image, config, MAX_DEFAULT_REPLICAS);
-  if (replicationFactor < MAX_DEFAULT_REPLICAS || hasMinInSync(topic, image, config))
-    return { ...topic, replicationFactor };
-  const configs = [...topic.configs, { name: MIN_IN_SYNC, value: String(DEFAULT_MIN_IN_SYNC) }];
-  return { ...topic, replicationFactor, configs };
+  const defaults = Object.entries(defaultTopicConfigs(replicationFactor, image, config))
+    .filter(([name]) => !topic.configs.some((each) => each.name === name))
+    .map(([name, value]) => ({ name, value }));
+  return { ...topic, replicationFactor, configs: [...topic.configs, ...defaults] };
+}
+
+/** The configs of a topic whose replication factor Sluice has chosen. */
+export function defaultTopicConfigs(
+  replicas: number,
+  image: MetadataImage,
+  config: BrokerConfig,
+): Record<string, string> {
+  const isExplicit = config.hasExplicitValue('default.replication.factor') || hasMinInSync(image, config);
+  return isExplicit || replicas < MAX_DEFAULT_REPLICAS ? {} : { [MIN_IN_SYNC]: String(DEFAULT_MIN_IN_SYNC) };
 }
 
 /** A cluster-wide value of 1 does not count, because a cluster with eligible leader replicas stores that by itself. */
-function hasMinInSync({ configs }: NewTopic, image: MetadataImage, { given, dynamic }: BrokerConfig): boolean {
-  if (configs.some(({ name }) => name === MIN_IN_SYNC)) return true;
+function hasMinInSync(image: MetadataImage, { given, dynamic }: BrokerConfig): boolean {
   return given.has(MIN_IN_SYNC) || dynamic.perBroker.has(MIN_IN_SYNC) || (clusterMinInSync(image) ?? 1) > 1;
 }
