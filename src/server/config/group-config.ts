@@ -106,7 +106,7 @@ export const plainGroupOptions = {
     'Initial offset for a new share group.',
   ),
   'share.isolation.level': string(
-    { default: 'read_uncommitted', allowed: ['read_committed', 'read_uncommitted'] },
+    { default: 'read_committed', allowed: ['read_committed', 'read_uncommitted'] },
     'Whether records of open and aborted transactions are delivered.',
   ),
   'share.renew.acknowledge.enable': bool({ default: true }, 'Whether members can renew the lock of a record.'),

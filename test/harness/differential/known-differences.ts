@@ -109,6 +109,13 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     area: 'Configs',
+    description: '`share.isolation.level` defaults to `read_committed`, so share groups skip aborted records.',
+    path: /configs\[share\.isolation\.level\]\.(value|synonyms\[.*\]\.value)$/,
+    kafka: /^"read_uncommitted"$/,
+    sluice: /^"read_committed"$/,
+  },
+  {
+    area: 'Configs',
     description: '`listeners` and `listener.security.protocol.map` are read-only, so changing them requires a restart.',
     request: /^this broker/,
     path: /configs\[(listener\.security\.protocol\.map|listeners)\]\.readOnly$/,
