@@ -75,6 +75,8 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
 - **New topics are replicated by default.** Unless \`default.replication.factor\` is set, a topic gets
   [one replica per broker, up to three](cluster-behavior.md#replication-factor-of-new-topics), and with three also the topic config
   \`min.insync.replicas=2\`. Kafka gives it one replica. DescribeConfigs still reports 1 as the default of the broker option.
+- **Share groups skip aborted records,** because \`share.isolation.level\` defaults to \`read_committed\`. Kafka's default is
+  \`read_uncommitted\`.
 - **Records that have already expired when they arrive** are [kept for \`retention.ms\` from their arrival](cluster-behavior.md#retention-timestamps-and-clock-changes).
   Kafka acknowledges them and deletes them at its next retention check.
 - **Committed offsets last as long as their topic,** unless you set \`offsets.retention.minutes\` or the broker

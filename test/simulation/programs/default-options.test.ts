@@ -64,11 +64,6 @@ class Service {
     this.#api = api;
   }
 
-  /** The isolation level of a share group is a group config. */
-  get #isShared(): boolean {
-    return this.#api === 'shareConsumer';
-  }
-
   /** The steps that a seed can draw. */
   readonly steps: Record<string, () => Promise<void>> = {
     stop: async () => {
@@ -107,7 +102,6 @@ class Service {
       );
     },
     abort: async () => {
-      if (this.#isShared) return;
       await using client = this.#run.producerProcess.client();
       const aborting = client.producer({ transactionalId: 'shop' }).transaction(async (transaction) => {
         await transaction.send({ topic, partition: 0, value: 'aborted' });
