@@ -68,8 +68,8 @@ test('the fast path agrees with the general decoder on valid, corrupt and trunca
   );
 });
 
-test('the fast path agrees with the general decoder on lengths around 1 MiB, where it ends', () => {
-  for (let length = 2 ** 20 - 12; length <= 2 ** 20; length++) {
+test('the fast path agrees with the general decoder on lengths around 8 KiB, where it ends', () => {
+  for (let length = 2 ** 13 - 12; length <= 2 ** 13; length++) {
     const bytes = buildBatch({ records: [{ key: null, value: Buffer.alloc(length), timestamp: 0 }] });
     assertSameAsGeneralDecoder(bytes, { from: BATCH_HEADER_BYTES, to: bytes.length, count: 1 });
   }

@@ -17,10 +17,6 @@ import { CorruptRecords } from './corrupt-records.ts';
 
 /** Minimum size of a record without its length: five one-byte numbers and the attributes. */
 const MIN_RECORD_BYTES = 6;
-const SIZE_BITS = 2;
-const SIZE_MASK = 3;
-/** Unpacks to a size of 0, and to a value that is invalid as a length or a count. */
-const NOT_SHORT = -2 << SIZE_BITS;
 
 /** Range and count of a batch's records, and the values to which their deltas are added. */
 export interface RecordSpan {
@@ -118,42 +114,50 @@ export class RecordCursor {
   }
 
   /**
-   * The fast path, for a valid record whose varints have at most three bytes. Returns false for any other record, which
-   * `read` then decodes or rejects. Positions only advance, so one bounds check at the end covers all fields.
+   * The fast path, for a valid record whose lengths have at most two bytes, and whose deltas at most three. Returns false for any
+   * other record, which `read` then decodes or rejects. Positions only advance, so one bounds check at the end covers all fields.
+   *
+   * The varints are decoded in place, so that the CPU predicts the position of each field. A function would have to return it.
    */
   private readTypical(): boolean {
     const { bytes, recordEnd: start } = this;
-    const length = shortVarintAt(bytes, start);
-    const bodyAt = start + (length & SIZE_MASK);
-    const timestamp = shortVarintAt(bytes, bodyAt + 1);
-    const offsetAt = bodyAt + 1 + (timestamp & SIZE_MASK);
-    const offset = shortVarintAt(bytes, offsetAt);
-    const key = shortVarintAt(bytes, offsetAt + (offset & SIZE_MASK));
-    const keyAt = offsetAt + (offset & SIZE_MASK) + (key & SIZE_MASK);
-    const keyLength = key >> SIZE_BITS;
-    const keyEnd = keyAt + Math.max(0, keyLength);
-    const value = shortVarintAt(bytes, keyEnd);
-    const valueAt = keyEnd + (value & SIZE_MASK);
-    const valueLength = value >> SIZE_BITS;
-    const valueEnd = valueAt + Math.max(0, valueLength);
-    const headers = shortVarintAt(bytes, valueEnd);
-    const headersAt = valueEnd + (headers & SIZE_MASK);
-    const headerCount = headers >> SIZE_BITS;
-    const end = bodyAt + (length >> SIZE_BITS);
-    if (timestamp === NOT_SHORT || offset === NOT_SHORT || keyLength < -1 || valueLength < -1) return false;
-    if (end > this.to || !headersFit(headerCount, end - headersAt)) return false;
+    let at = start;
+    let length = bytes[at++]!;
+    if (length > 0x7f) length = (length & 0x7f) | (bytes[at++]! << 7);
+    const bodyAt = at++;
+    let timestamp = bytes[at++]!;
+    if (timestamp > 0x7f) timestamp = (timestamp & 0x7f) | (bytes[at++]! << 7);
+    if (timestamp > 0x3fff) timestamp = (timestamp & 0x3fff) | (bytes[at++]! << 14);
+    let offset = bytes[at++]!;
+    if (offset > 0x7f) offset = (offset & 0x7f) | (bytes[at++]! << 7);
+    if (offset > 0x3fff) offset = (offset & 0x3fff) | (bytes[at++]! << 14);
+    let key = bytes[at++]!;
+    if (key > 0x7f) key = (key & 0x7f) | (bytes[at++]! << 7);
+    const keyAt = at;
+    at += key >> 1;
+    let value = bytes[at++]!;
+    if (value > 0x7f) value = (value & 0x7f) | (bytes[at++]! << 7);
+    const valueAt = at;
+    at += value >> 1;
+    const headers = bytes[at++]!;
+    if ((length | key | value) > 0x3fff || (timestamp | offset) > 0x1f_ffff || headers > 0x7f) return false;
+    const keyLength = unzigzag(key);
+    const valueLength = unzigzag(value);
+    const headerCount = unzigzag(headers);
+    const end = bodyAt + unzigzag(length);
+    if (keyLength < -1 || valueLength < -1 || end > this.to || !headersFit(headerCount, end - at)) return false;
     this.recordAt = start;
     this.bodyLength = end - bodyAt;
     this.recordEnd = end;
-    this.setTimestamp(timestamp >> SIZE_BITS);
-    this.offsetDelta = offset >> SIZE_BITS;
+    this.setTimestamp(unzigzag(timestamp));
+    this.offsetDelta = unzigzag(offset);
     this.offset = this.baseOffset + this.offsetDelta;
     this.keyLength = keyLength;
     this.keyAt = keyAt;
     this.valueLength = valueLength;
     this.valueAt = valueAt;
     this.headerCount = headerCount;
-    this.headersAt = headersAt;
+    this.headersAt = at;
     return true;
   }
 
@@ -218,17 +222,8 @@ export class RecordCursor {
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** The value of a varint of up to three bytes, packed with its size in the lowest SIZE_BITS, or NOT_SHORT. */
-function shortVarintAt(bytes: Buffer, at: number): number {
-  const first = bytes[at]!;
-  return first < 0x80 ? (((first >> 1) ^ -(first & 1)) << SIZE_BITS) | 1 : longerVarintAt(bytes, at);
-}
-
-function longerVarintAt(bytes: Buffer, at: number): number {
-  let raw = (bytes[at]! & 0x7f) | (bytes[at + 1]! << 7);
-  const size = raw < 1 << 14 ? 2 : 3;
-  if (size === 3) raw = (raw & 0x3fff) | (bytes[at + 2]! << 14);
-  return raw < 1 << 21 ? (((raw >> 1) ^ -(raw & 1)) << SIZE_BITS) | size : NOT_SHORT;
+function unzigzag(raw: number): number {
+  return (raw >> 1) ^ -(raw & 1);
 }
 
 function headersFit(count: number, leftBytes: number): boolean {
