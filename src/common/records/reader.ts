@@ -28,6 +28,8 @@ export interface RecordView {
 export interface ReadOptions {
   /** Maximum size of the decompressed records. */
   readonly maxUncompressedBytes?: number;
+  /** See `decompress`. */
+  readonly maxParts?: number;
 }
 
 const NO_HEADERS: readonly RecordHeader[] = [];
@@ -49,7 +51,8 @@ export function openRecords(bytes: Buffer, at: number, options: ReadOptions = {}
   const count = batch.recordCount(bytes, at);
   // A batch whose records were all removed by compaction keeps its codec but has no compressed data.
   if (codec === 0 || (count === 0 && from === to)) return new RecordCursor(bytes, spanOf(bytes, at, { from, to }));
-  const plain = decompress(codec, bytes.subarray(from, to), options.maxUncompressedBytes ?? MAX_UNCOMPRESSED_BYTES);
+  const { maxUncompressedBytes = MAX_UNCOMPRESSED_BYTES, maxParts } = options;
+  const plain = decompress(codec, bytes.subarray(from, to), maxUncompressedBytes, maxParts);
   return new RecordCursor(plain, spanOf(bytes, at, { from: 0, to: plain.length }));
 }
 

@@ -9,11 +9,13 @@ import type { Timestamp } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import { attributes, codecOf, exactMaxTimestamp, NO_TIMESTAMP } from './batch.ts';
 import { CODECS } from './compression/codec-numbers.ts';
+import { freeOutput } from './compression/free-output.ts';
 import { CorruptRecords } from './corrupt-records.ts';
 import { deliveryTimeOf, deliveryTimeProblem, holdsCopies, holdsScheduledJobs } from './delivery-time.ts';
 import { jobHeaderProblem } from './job-headers.ts';
 import { setMaxTimestamp } from './patch-batch.ts';
-import { openRecords } from './reader.ts';
+import { openRecords, type ReadOptions } from './reader.ts';
+import type { RecordCursor } from './record-cursor.ts';
 
 /** An invalid record of a batch, reported in the produce response. */
 export interface RecordError {
@@ -39,7 +41,7 @@ export type BatchProblem = BatchError | typeof MISNUMBERED | undefined;
 /** Source of the batches: a produce request, a coordinator of this broker, or the leader of a replica. */
 export type AppendOrigin = 'client' | 'coordinator' | 'replica';
 
-export interface RecordRules {
+export interface RecordRules extends ReadOptions {
   readonly origin: AppendOrigin;
   /** Whether the topic is compacted, so that every record needs a key. */
   readonly compacted: boolean;
@@ -57,8 +59,6 @@ export interface RecordRules {
   readonly isQueue?: boolean;
   /** Maximum uncompressed size of a record in a compressed batch; unlimited by default. */
   readonly maxRecordBytes?: number;
-  /** Maximum size of a batch's decompressed records, if they must be read. */
-  readonly maxUncompressedBytes?: number;
 }
 
 /** Maximum number of invalid records in a response. */
@@ -83,16 +83,19 @@ export function validateRecords(bytes: Buffer, at: number, rules: RecordRules): 
   if (rules.delaysDelivery === true && (holdsCopies(bytes, at) || holdsScheduledJobs(bytes, at))) {
     return { errorCode: ErrorCode.INVALID_RECORD, message: 'this sequence number is reserved for delayed records' };
   }
+  let cursor: RecordCursor | undefined;
   try {
-    return validateEachRecord(bytes, at, rules);
+    cursor = openRecords(bytes, at, rules);
+    return validateEachRecord(cursor, bytes, at, rules);
   } catch (error) {
     if (!(error instanceof CorruptRecords)) throw error;
     return { errorCode: ErrorCode.INVALID_RECORD, message: `the records cannot be read: ${error.message}` };
+  } finally {
+    if (cursor !== undefined && cursor.bytes !== bytes) freeOutput(cursor.bytes, bytes);
   }
 }
 
-function validateEachRecord(bytes: Buffer, at: number, rules: RecordRules): BatchProblem {
-  const cursor = openRecords(bytes, at, { maxUncompressedBytes: rules.maxUncompressedBytes });
+function validateEachRecord(cursor: RecordCursor, bytes: Buffer, at: number, rules: RecordRules): BatchProblem {
   const codec = codecOf(attributes(bytes, at));
   const maxRecordBytes = codec === CODECS.none ? Infinity : (rules.maxRecordBytes ?? Infinity);
   const createTime = rules.timestampType === 'CreateTime';
@@ -106,7 +109,7 @@ function validateEachRecord(bytes: Buffer, at: number, rules: RecordRules): Batc
       return { errorCode: ErrorCode.INVALID_RECORD, message };
     }
     if (cursor.offsetDelta !== index) isMisnumbered = true;
-    if (rules.validatesRecords === true) cursor.forEachHeader(skipHeader);
+    if (cursor.headerCount > 0 && rules.validatesRecords === true) cursor.forEachHeader(skipHeader);
     largest = cursor.laterTimestamp(largest);
     let message: string | undefined;
     if (rules.compacted && cursor.keyLength < 0) message = 'compacted topic cannot accept a message without a key';

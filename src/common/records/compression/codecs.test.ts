@@ -197,6 +197,30 @@ test('gzip enforces the size limit for all members together', () => {
   assert.throws(() => decompress(CODECS.gzip, Buffer.concat([member, member]), LIMIT), CorruptRecords);
 });
 
+test('the size in a gzip trailer neither limits the result nor replaces its verification', () => {
+  const member = gzipSync(ALPHABET);
+  assert.deepEqual(decompress(CODECS.gzip, Buffer.concat([member, gzipSync('')]), LIMIT), ALPHABET);
+  assert.deepEqual(decompress(CODECS.gzip, Buffer.concat([member, Buffer.from('00ffffffff', 'hex')]), LIMIT), ALPHABET);
+  for (const size of [0, ALPHABET.length + 1, 2 ** 32 - 1]) {
+    member.writeUInt32LE(size, member.length - 4);
+    assert.throws(() => decompress(CODECS.gzip, member, LIMIT), /corrupt/);
+  }
+});
+
+test('a linked LZ4 block can refer to several short blocks before it', () => {
+  // Three stored blocks, and one that copies their six bytes and adds twelve literals.
+  const blocks = `020000806162020000806364020000806566 10000000020600c0${'2e'.repeat(12)}`.replace(' ', '');
+  const frame = Buffer.from(`04224d184040c0${blocks}00000000`, 'hex');
+  assert.equal(String(decompress(CODECS.lz4, frame, LIMIT)), `abcdefabcdef${'.'.repeat(12)}`);
+});
+
+test('zstd rejects a window that streaming decoders do not support, even if the content is small', () => {
+  // 20,000 bytes in one run-length block, with a window of 128 KiB or 1 GiB.
+  const frame = (window: string) => Buffer.from(`28b52ffd40${window}204d03710278`, 'hex');
+  assert.deepEqual(decompress(CODECS.zstd, frame('38'), LIMIT), Buffer.alloc(20_000, 'x'));
+  assert.throws(() => decompress(CODECS.zstd, frame('a0'), LIMIT), CorruptRecords);
+});
+
 test('unknown codec numbers are rejected', () => {
   assert.throws(() => decompress(5, SENTENCE, LIMIT), CorruptRecords);
   assert.throws(() => compress(7, SENTENCE), CorruptRecords);

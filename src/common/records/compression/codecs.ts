@@ -41,20 +41,21 @@ export function compress(codec: number, bytes: Buffer, level?: number): Buffer {
 
 /**
  * Decompresses the formats of all known Kafka clients. Throws CorruptRecords if the data is corrupt or the result
- * exceeds `maxBytes`.
+ * exceeds `maxBytes`. `maxParts` limits the snappy blocks, LZ4 blocks or zstd frames, each of which takes a library call
+ * however small it is.
  */
-export function decompress(codec: number, bytes: Buffer, maxBytes: number): Buffer {
+export function decompress(codec: number, bytes: Buffer, maxBytes: number, maxParts = Infinity): Buffer {
   switch (codec) {
     case CODECS.none:
       return bytes;
     case CODECS.gzip:
       return decompressGzip(bytes, maxBytes);
     case CODECS.snappy:
-      return decompressSnappy(bytes, maxBytes);
+      return decompressSnappy(bytes, maxBytes, maxParts);
     case CODECS.lz4:
-      return decompressLz4(bytes, maxBytes);
+      return decompressLz4(bytes, maxBytes, maxParts);
     case CODECS.zstd:
-      return decompressZstd(bytes, maxBytes);
+      return decompressZstd(bytes, maxBytes, maxParts);
     default:
       throw new CorruptRecords(`unknown compression codec ${codec}`);
   }

@@ -10,6 +10,7 @@
  * frames without a dictionary can be read.
  */
 import { CorruptRecords } from '../corrupt-records.ts';
+import { joinOutput } from './free-output.ts';
 import { nativeLibrary } from './native-library.ts';
 import { portableLz4 } from './portable-blocks.ts';
 import { xxhash32 } from './xxhash32.ts';
@@ -54,18 +55,19 @@ export function compressLz4(bytes: Buffer): Buffer {
 }
 
 /** Throws CorruptRecords as soon as the result exceeds `maxBytes`. */
-export function decompressLz4(bytes: Buffer, maxBytes: number): Buffer {
-  const output: Output = { parts: [], total: 0, maxBytes };
+export function decompressLz4(bytes: Buffer, maxBytes: number, maxParts: number): Buffer {
+  const output: Output = { parts: [], total: 0, maxBytes, maxParts };
   let at = 0;
   do at = readFrame(bytes, at, output);
   while (at < bytes.length);
-  return output.parts.length === 1 ? output.parts[0]! : Buffer.concat(output.parts, output.total);
+  return joinOutput(output.parts, bytes);
 }
 
 interface Output {
   readonly parts: Buffer[];
   total: number;
   readonly maxBytes: number;
+  readonly maxParts: number;
 }
 
 interface FrameHeader {
@@ -84,6 +86,7 @@ function readFrame(bytes: Buffer, from: number, output: Output): number {
   const header = readHeader(bytes, from + 4);
   const firstPart = output.parts.length;
   let at = header.end;
+  let window: Buffer | undefined;
   for (;;) {
     const sizeField = uint32(bytes, at);
     at += 4;
@@ -95,8 +98,9 @@ function readFrame(bytes: Buffer, from: number, output: Output): number {
       throw new CorruptRecords('an LZ4 block does not match its checksum');
     }
     const block = bytes.subarray(at, end);
-    const stored = (sizeField & STORED_BIT) !== 0;
-    add(output, stored ? block : inflate(block, header, header.independent ? undefined : window(output, firstPart)));
+    const part = (sizeField & STORED_BIT) === 0 ? inflate(block, header, window) : block;
+    add(output, part);
+    if (!header.independent) window = slide(window, part);
     at = header.blockHash ? end + 4 : end;
   }
   if (!header.contentHash) return at;
@@ -139,13 +143,10 @@ function inflate(block: Buffer, header: FrameHeader, window: Buffer | undefined)
   }
 }
 
-/** The last 64 KiB of decompressed data of this frame. */
-function window(output: Output, firstPart: number): Buffer | undefined {
-  let from = output.parts.length;
-  for (let bytes = 0; from > firstPart && bytes < WINDOW_BYTES; ) bytes += output.parts[--from]!.length;
-  if (from === output.parts.length) return undefined;
-  const tail = output.parts.length - from === 1 ? output.parts[from]! : Buffer.concat(output.parts.slice(from));
-  return tail.subarray(Math.max(0, tail.length - WINDOW_BYTES));
+/** The last 64 KiB of a frame's decompressed data, once `part` has been added. */
+function slide(window: Buffer | undefined, part: Buffer): Buffer {
+  const tail = window === undefined || part.length >= WINDOW_BYTES ? part : Buffer.concat([window, part]);
+  return tail.subarray(-WINDOW_BYTES);
 }
 
 function add(output: Output, part: Buffer): void {
@@ -153,7 +154,7 @@ function add(output: Output, part: Buffer): void {
   if (output.total > output.maxBytes) {
     throw new CorruptRecords(`the decompressed LZ4 data exceeds ${output.maxBytes} bytes`);
   }
-  output.parts.push(part);
+  if (output.parts.push(part) > output.maxParts) throw new CorruptRecords('too many LZ4 blocks');
 }
 
 function checkedPosition(bytes: Buffer, at: number): number {

@@ -3,6 +3,7 @@
  * which Kafka's clients and brokers use. Data is compressed in the Java framing.
  */
 import { CorruptRecords } from '../corrupt-records.ts';
+import { joinOutput } from './free-output.ts';
 import { nativeLibrary } from './native-library.ts';
 import { portableSnappy } from './portable-blocks.ts';
 import { isXerial, joinXerial, splitXerial } from './xerial.ts';
@@ -30,18 +31,17 @@ export function compressSnappy(bytes: Buffer): Buffer {
 }
 
 /** Decompresses both formats. Throws CorruptRecords if the result exceeds `maxBytes`. */
-export function decompressSnappy(bytes: Buffer, maxBytes: number): Buffer {
+export function decompressSnappy(bytes: Buffer, maxBytes: number, maxParts: number): Buffer {
   if (!isXerial(bytes)) return decompressRaw(bytes, maxBytes);
-  const blocks = splitXerial(bytes);
-  if (blocks.length === 1) return decompressRaw(blocks[0]!, maxBytes);
   const plain: Buffer[] = [];
   let left = maxBytes;
-  for (const block of blocks) {
+  for (const block of splitXerial(bytes)) {
+    if (plain.length >= maxParts) throw new CorruptRecords('too many snappy blocks');
     const part = decompressRaw(block, left);
     left -= part.length;
     plain.push(part);
   }
-  return Buffer.concat(plain, maxBytes - left);
+  return joinOutput(plain, bytes);
 }
 
 /** Checks the declared size before decompression: it must be within the limit and possible for this number of bytes. */

@@ -18,6 +18,8 @@ export interface ZstdFrame {
   readonly blocksAt: number;
   /** The decompressed size, if the header declares it. */
   readonly contentBytes?: number;
+  /** Whether the header declares no window, so that the content size is the window size. */
+  readonly singleSegment?: boolean;
 }
 
 /** Reads the frame at `from`. Throws CorruptRecords if it is not a complete frame. */
@@ -44,6 +46,7 @@ export function readZstdFrame(bytes: Buffer, from: number): ZstdFrame {
     maxBytes: blocks.maxBytes,
     blocksAt,
     contentBytes,
+    singleSegment,
   };
 }
 

@@ -5,10 +5,12 @@
 import zlib from 'node:zlib';
 import { systemErrorCode } from '../../base/errors.ts';
 import { CorruptRecords } from '../corrupt-records.ts';
+import { joinOutput } from './free-output.ts';
 import { nativeLibrary } from './native-library.ts';
 import { compressFrame } from './portable-zstd/compress.ts';
 import { decompressFrame as decompressPortably } from './portable-zstd/decompress.ts';
-import { readZstdFrame } from './zstd-frames.ts';
+import { decompressWithZlib, type ZlibOptions } from './zlib-output.ts';
+import { readZstdFrame, type ZstdFrame } from './zstd-frames.ts';
 
 const NATIVE_PACKAGE = '@toondepauw/node-zstd';
 const DEFAULT_LEVEL = 3;
@@ -17,11 +19,13 @@ const DEFAULT_LEVEL = 3;
  * still decompressed, so that the limit applies to the real size.
  */
 const OVERSHOOT_BYTES = 1024 * 1024;
+/** Few batches compress better. */
+const HIGH_RATIO = 16;
 
 /** Compresses to one frame, and decompresses one frame to at most `maxBytes`. */
 interface ZstdEngine {
   compress(bytes: Buffer, level: number): Buffer;
-  decompress(frame: Buffer, maxBytes: number): Buffer;
+  decompress(frame: Buffer, maxBytes: number, expectedBytes?: number): Buffer;
   /** Whether `decompress` enforces `maxBytes` itself. */
   readonly stopsAtLimit: boolean;
 }
@@ -31,32 +35,40 @@ export function compressZstd(bytes: Buffer, level: number = DEFAULT_LEVEL): Buff
 }
 
 /** Decompresses one or several frames. Throws CorruptRecords if the result exceeds `maxBytes`. */
-export function decompressZstd(bytes: Buffer, maxBytes: number): Buffer {
-  return decompressZstdWith(loadZstd(), bytes, maxBytes);
-}
-
-function decompressZstdWith(using: ZstdEngine, bytes: Buffer, maxBytes: number): Buffer {
+export function decompressZstd(bytes: Buffer, maxBytes: number, maxParts: number): Buffer {
+  const using = loadZstd();
   const parts: Buffer[] = [];
   let total = 0;
   let at = 0;
   do {
     const frame = readZstdFrame(bytes, at);
     if (frame.maxBytes > 0) {
+      if (parts.length >= maxParts) throw new CorruptRecords('too many zstd frames');
       const left = maxBytes - total;
       if (!using.stopsAtLimit && frame.maxBytes > left + OVERSHOOT_BYTES) throw tooLarge(maxBytes);
-      const part = decompressFrame(using, bytes.subarray(at, frame.end), left);
+      const part = decompressFrame(using, bytes.subarray(at, frame.end), left, expectedBytesOf(frame));
       total += part.length;
       if (total > maxBytes) throw tooLarge(maxBytes);
       parts.push(part);
     }
     at = frame.end;
   } while (at < bytes.length);
-  return parts.length === 1 ? parts[0]! : Buffer.concat(parts, total);
+  return joinOutput(parts, bytes);
 }
 
-function decompressFrame(using: ZstdEngine, frame: Buffer, maxBytes: number): Buffer {
+/**
+ * Undefined if the frame declares both a size and a window. With room for the whole result, zstd would not check that window,
+ * and consumers that do could not read the batch.
+ */
+function expectedBytesOf({ contentBytes, singleSegment, maxBytes, blocksAt, end }: ZstdFrame): number | undefined {
+  if (contentBytes !== undefined && !singleSegment) return undefined;
+  // The block headers overestimate the size by far if the blocks were flushed early.
+  return Math.min(contentBytes ?? maxBytes, HIGH_RATIO * (end - blocksAt));
+}
+
+function decompressFrame(using: ZstdEngine, frame: Buffer, maxBytes: number, expectedBytes?: number): Buffer {
   try {
-    return using.decompress(frame, maxBytes);
+    return using.decompress(frame, maxBytes, expectedBytes);
   } catch (error) {
     if (systemErrorCode(error) === 'ERR_BUFFER_TOO_LARGE') throw tooLarge(maxBytes, error);
     throw new CorruptRecords('a zstd frame is corrupt', { cause: error });
@@ -70,7 +82,7 @@ function tooLarge(maxBytes: number, cause?: unknown): CorruptRecords {
 /** Functions of `node:zlib` since Node 22.15, which the types for Node 20 do not have. */
 interface NodeZstd {
   zstdCompressSync(bytes: Buffer, options: { params: Record<number, number> }): Buffer;
-  zstdDecompressSync(frame: Buffer, options: { maxOutputLength: number }): Buffer;
+  zstdDecompressSync(frame: Buffer, options: ZlibOptions): Buffer;
 }
 
 /** ZSTD_c_compressionLevel of the zstd library. */
@@ -79,7 +91,10 @@ const LEVEL_PARAMETER = 100;
 function nodeEngine(node: NodeZstd): ZstdEngine {
   return {
     compress: (bytes, level) => node.zstdCompressSync(bytes, { params: { [LEVEL_PARAMETER]: level } }),
-    decompress: (frame, maxBytes) => node.zstdDecompressSync(frame, { maxOutputLength: Math.max(1, maxBytes) }),
+    decompress: (frame, maxBytes, expectedBytes) =>
+      expectedBytes === undefined
+        ? node.zstdDecompressSync(frame, { maxOutputLength: Math.max(1, maxBytes) })
+        : decompressWithZlib(node.zstdDecompressSync, frame, maxBytes, expectedBytes),
     stopsAtLimit: true,
   };
 }

@@ -1,6 +1,7 @@
 /** Entry point of the worker thread of record-threads.ts. */
 
 import { systemClock } from '../../../common/base/clock.ts';
+import { freeMemory } from '../../../common/records/compression/free-output.ts';
 import { serveJobs } from '../../system/workers/serve-jobs.ts';
 import { type JobResult, type RecordJob, runJob } from './record-jobs.ts';
 
@@ -11,10 +12,10 @@ serveJobs<RecordJob>(
   (job, { transfer }): JobResult => {
     const startMs = systemClock.monotonicMs();
     const result = { ...runJob(job), threadMs: systemClock.monotonicMs() - startMs };
-    if (result.converted === undefined) return result;
-    // Copy it, because its memory may belong to Node's buffer pool.
-    const converted = new Uint8Array(result.converted);
-    transfer.push(converted.buffer);
+    // Copy it, because its memory may belong to Node's buffer pool or to the job.
+    const converted = result.converted && new Uint8Array(result.converted);
+    if (converted !== undefined) transfer.push(converted.buffer);
+    freeMemory(job.batch.buffer);
     return { ...result, converted };
   },
   { niceness: NICENESS },
