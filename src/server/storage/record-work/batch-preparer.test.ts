@@ -2,12 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../../common/base/clock.ts';
 import { silentLogger } from '../../../common/base/logging/logger.ts';
+import { seededRandom } from '../../../common/base/random.ts';
+import { BATCH_HEADER_BYTES } from '../../../common/records/batch.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
-import { CODECS } from '../../../common/records/compression/codec-numbers.ts';
+import { CODECS, compress } from '../../../common/records/compression/codecs.ts';
+import { withRecordBytes } from '../../../common/records/recompress.ts';
 import { defaultLogConfig, type LogConfig } from '../base/log-config.ts';
 import { withSchedulers } from '../schedulers.ts';
 import { BatchPreparer, MAX_GROWTH_BYTES } from './batch-preparer.ts';
-import { recordCostUs } from './record-cost.ts';
+import { isSurelyQuick, recordCostUs } from './record-cost.ts';
 
 const config: LogConfig = { ...defaultLogConfig, compression: { codec: CODECS.none } };
 
@@ -75,4 +78,52 @@ test('a compressed batch with wrong offsets is not compressed again in the turn 
     (await preparing).get(records).stored.bytes,
     buildBatch({ codec: CODECS.gzip, records: [record, record] }),
   );
+});
+
+const costly = (records: Buffer) => ({
+  records,
+  config: defaultLogConfig,
+  costUs: recordCostUs(defaultLogConfig, records, 1),
+  logger: silentLogger,
+});
+
+/** Validates a request with these batches, all of which must be accepted. */
+async function countThreadJobs(t, sent: Buffer[]) {
+  const schedulers = withSchedulers({ clock: systemClock });
+  const run = t.mock.method(schedulers.recordThreads, 'run');
+  const preparer = new BatchPreparer(schedulers);
+  const batches = sent.map((records) => costly(Buffer.from(records)));
+  const prepared = preparer.tryValidate(batches, 9) ?? (await preparer.prepare(batches, { produceVersion: 9 }));
+  for (const { records } of batches) assert.ok(prepared.get(records).valid.ok);
+  run.mock.restore();
+  return run.mock.callCount();
+}
+
+for (const name of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
+  const codec = CODECS[name];
+  const batchOf = (values: Buffer[], using: number = codec) =>
+    buildBatch({ codec: using, records: values.map((value) => ({ key: null, value, timestamp: 1 })) });
+
+  test(`a request with many ${name} batches of 16 KB needs no thread, but a decompression bomb among them does`, async (t) => {
+    const random = seededRandom(1);
+    const typical = batchOf(Array.from({ length: 200 }, () => Buffer.alloc(250, random.bytes(70))));
+    assert.ok(typical.length > 14_000);
+    const request = new Array(12).fill(typical);
+    assert.equal(await countThreadJobs(t, request), 0);
+    assert.equal(await countThreadJobs(t, [...request, batchOf([Buffer.alloc(2 ** 21)])]), 1);
+  });
+
+  // zlib reads all members of gzip data in one call.
+  if (name === 'gzip') continue;
+  test(`a small batch of very many ${name} blocks is accepted, but not decompressed on the event loop`, async (t) => {
+    const plain = batchOf([Buffer.alloc(500)], CODECS.none);
+    const parts = Array.from(plain.subarray(BATCH_HEADER_BYTES), (byte) => compress(codec, Buffer.of(byte)));
+    assert.equal(await countThreadJobs(t, [withRecordBytes(plain, 0, codec, Buffer.concat(parts))]), 1);
+  });
+}
+
+test('an uncompressed batch of the maximum size with records of 100 bytes stays on the fast path', () => {
+  const records = new Array(9500).fill({ key: null, value: Buffer.alloc(100), timestamp: 1 });
+  const batch = costly(buildBatch({ records }));
+  assert.ok(batch.costUs > 0 && isSurelyQuick([batch]));
 });

@@ -24,8 +24,11 @@ type Dependencies = Readonly<{ clock: Clock; budget: TurnBudget; recordThreads: 
 const MAX_REQUESTS = 8;
 /** By how much a request's recompressed batches may exceed the originals, which are accounted as request memory. */
 export const MAX_GROWTH_BYTES = 16 * 2 ** 20;
-/** Cheaper batches run on the event loop in time slices, because handing them to a thread takes about as long. */
-const MIN_THREAD_US = 200;
+/**
+ * Cheaper batches run on the event loop in time slices, because handing one to a thread takes about 200 µs. Validation usually
+ * takes a fraction of its estimate, which assumes a high compression ratio.
+ */
+const MIN_THREAD_US = { validation: MAX_INLINE_US, recompression: 200 };
 /** Minimum decompression limit, so that a tiny batch needs no thread however well it is compressed. */
 const MIN_UNPACKED_BYTES = 32 * 1024;
 /** A failed `tryValidate` is wasted work, so it runs only if the batches may exceed their estimate by this factor. */
@@ -75,15 +78,19 @@ export class BatchPreparer {
     options: PrepareOptions,
     prepared: PreparedBatches,
   ): Promise<PreparedBatches> {
-    const { budget, recordThreads } = this.#dependencies;
+    const { clock, budget, recordThreads } = this.#dependencies;
     let growthBytes = 0;
     for (const each of batches) {
       if (growthBytes > MAX_GROWTH_BYTES) break;
-      const isSmall = each.costUs < MIN_THREAD_US;
+      const minThreadUs = MIN_THREAD_US[each.config.compression === 'producer' ? 'validation' : 'recompression'];
+      const isSmall = each.costUs < minThreadUs;
       if (isSmall && budget.isSpent()) await budget.next('work on records', 'urgent');
       const job = this.#jobFor(each, options);
-      const result = (isSmall ? runAsEstimated(job) : undefined) ?? (await recordThreads.run(job, each.logger));
-      options.onLaterWork?.(result.threadMs ?? each.costUs / 1000);
+      const startMs = clock.monotonicMs();
+      const inline = isSmall ? runAsEstimated(job, minThreadUs / each.costUs) : undefined;
+      const inlineMs = clock.monotonicMs() - startMs;
+      const result = inline ?? (await recordThreads.run(job, each.logger));
+      options.onLaterWork?.(inlineMs + (inline === undefined ? (result.threadMs ?? each.costUs / 1000) : 0));
       growthBytes += (result.converted?.length ?? 0) - each.records.length;
       prepared.set(each.records, adopt(each, result));
     }
@@ -96,10 +103,10 @@ export class BatchPreparer {
   }
 }
 
-/** Undefined if the batch may have failed only because it takes more work than the estimate assumed. */
-function runAsEstimated(job: PrepareJob): JobResult | undefined {
+/** Undefined if the batch may have failed only because it takes more work than `headroom` times its estimate. */
+function runAsEstimated(job: PrepareJob, headroom = 1): JobResult | undefined {
   const sent = asBuffer(job.batch);
-  const result = runJob(job, Math.max(MIN_UNPACKED_BYTES, assumedBytes(sent)));
+  const result = runJob(job, Math.max(MIN_UNPACKED_BYTES, Math.floor(headroom * assumedBytes(sent))));
   return isAccepted(result) || !isCompressed(sent) ? result : undefined;
 }
 

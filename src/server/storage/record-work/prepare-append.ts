@@ -100,8 +100,9 @@ const rules = {
   nowMs: 0,
   compacted: false,
   produceVersion: undefined as number | undefined,
-  // Copies set this. Adding a field after a spread would give each copy its own hidden class, and slow down every reader.
+  // Copies set these. Adding a field after a spread would give each copy its own hidden class, and slow down every reader.
   maxUncompressedBytes: undefined,
+  maxParts: undefined,
 };
 
 /** The result is overwritten by the next call. Copy it to keep it. */

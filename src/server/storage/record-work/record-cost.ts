@@ -18,9 +18,10 @@ export interface CostlyBatch {
 /** Limit on the inline work for all batches of a request. */
 export const MAX_INLINE_US = 1000;
 
-const RECORD_US = 0.1;
+/** The headers of delayed records and jobs are parsed too. */
+const RECORD_US = { plain: 0.04, delayed: 0.1 };
 const CODEC_CALL_US = 20;
-const BYTES_PER_US = { read: 4000, unpack: 400, fastCodec: 200, gzip: 30, highLevel: 3 };
+const BYTES_PER_US = { read: 4000, unpack: 1000, gunzip: 400, fastCodec: 200, gzip: 30, highLevel: 3 };
 const MAX_FAST_LEVEL = 6;
 /** Assumed compression ratio. Most records compress less. */
 const ASSUMED_RATIO = 10;
@@ -30,12 +31,16 @@ const FROM_CLIENT = { origin: 'client' } as const;
 export function recordCostUs(config: LogConfig, sent: Buffer, nowMs: Timestamp): number {
   if (sent.length < batch.BATCH_HEADER_BYTES || sent.length > config.maxMessageBytes) return 0;
   const { compression } = config;
-  const converts = compression !== 'producer' && compression.codec !== batch.codecOf(batch.attributes(sent, 0));
-  const reads = readsRecords(sent, 0, leaderRules(config, FROM_CLIENT, nowMs));
+  const codec = batch.codecOf(batch.attributes(sent, 0));
+  const converts = compression !== 'producer' && compression.codec !== codec;
+  const rules = leaderRules(config, FROM_CLIENT, nowMs);
+  const reads = readsRecords(sent, 0, rules);
   if (!converts && !reads) return 0;
   const bytes = assumedBytes(sent);
-  const unpackUs = isCompressed(sent) ? CODEC_CALL_US + bytes / BYTES_PER_US.unpack : 0;
-  const readUs = unpackUs + Math.abs(batch.recordCount(sent, 0)) * RECORD_US + bytes / BYTES_PER_US.read;
+  const unpackSpeed = codec === CODECS.gzip ? BYTES_PER_US.gunzip : BYTES_PER_US.unpack;
+  const unpackUs = codec === CODECS.none ? 0 : CODEC_CALL_US + bytes / unpackSpeed;
+  const recordUs = rules.delaysDelivery === true ? RECORD_US.delayed : RECORD_US.plain;
+  const readUs = unpackUs + Math.abs(batch.recordCount(sent, 0)) * recordUs + bytes / BYTES_PER_US.read;
   return (reads ? readUs : 0) + (converts ? unpackUs + CODEC_CALL_US + bytes / speedOf(compression) : 0);
 }
 

@@ -54,6 +54,9 @@ export interface JobResult {
   readonly threadMs?: number;
 }
 
+/** Clients write blocks of 32 KiB or more. Many smaller ones take longer than their size suggests. */
+const MIN_ESTIMATED_PART_BYTES = 16 * 1024;
+
 /**
  * Records that decompress to more than `maxUncompressedBytes` count as corrupt. Only `prepare` never throws
  * CorruptRecords.
@@ -67,7 +70,8 @@ export function runJob(job: RecordJob, maxUncompressedBytes?: number): JobResult
 
 function prepare(batch: Buffer, { rules, compression }: PrepareJob, estimatedBytes: number | undefined): JobResult {
   const maxUncompressedBytes = estimatedBytes ?? memoryLimits().decompressedBatchBytes;
-  const valid = validateBatches(batch, { ...rules, maxUncompressedBytes });
+  const maxParts = estimatedBytes === undefined ? undefined : Math.ceil(estimatedBytes / MIN_ESTIMATED_PART_BYTES);
+  const valid = validateBatches(batch, { ...rules, maxUncompressedBytes, maxParts });
   if (!valid.ok) return { valid };
   if (valid.isMisnumbered && valid.codec !== CODECS.none && estimatedBytes !== undefined)
     return { valid, exceedsEstimate: true };
