@@ -10,7 +10,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     host-resolver upgrade oauth/*`,
   'common/protocol': `codec consumer-protocol error-codes frames message-errors reader schema varint versions apis/*
     codec/interpret state/*`,
-  'common/records': `* compression/codec-numbers compression/codecs`,
+  'common/records': `* compression/codec-numbers compression/codecs compression/free-output`,
   'common/schemas': `check-payloads decimal exact-json format formats framing limits mentions rules avro/avro-format
     avro/logical-types avro/types cel/condition cel/times json-schema/json-schema protobuf/generated-code
     protobuf/model protobuf/protobuf-format protobuf/well-known`,
