@@ -1,13 +1,20 @@
 /** The charts of docs/reference/performance.md: Sluice beside Apache Kafka. */
 import { type BarGroup, barChart } from '../harness/bar-chart.ts';
 import { BAD_DAY_TITLES } from './bad-day-load.ts';
-import { KAFKA } from './load.ts';
+import { fsyncing, KAFKA } from './load.ts';
 import { type LoadResult, medianOf } from './tables.ts';
 
 /** `figure` is an index into the figures of the load. Default: the first. */
 type Row = readonly [load: string, title: string, figure?: number];
 
-const CHARTS: Readonly<Record<string, { readonly title: string; readonly rows: readonly Row[] }>> = {
+interface Chart {
+  readonly title: string;
+  readonly rows: readonly Row[];
+  /** The label of Kafka's side. Default: the one without fsync. */
+  readonly peer?: string;
+}
+
+const CHARTS: Readonly<Record<string, Chart>> = {
   'three-nodes': {
     title: 'Three nodes, three replicas',
     rows: [
@@ -41,6 +48,19 @@ const CHARTS: Readonly<Record<string, { readonly title: string; readonly rows: r
       ['memory', 'after throughput runs'],
     ],
   },
+  fsync: {
+    title: 'Single node, both brokers fsync',
+    peer: fsyncing(KAFKA),
+    rows: [
+      ['durable-1', 'one synchronous sender'],
+      ['durable-8', 'eight synchronous senders'],
+      ['durable-bulk', 'librdkafka producer, 16 KB batches'],
+      ['durable-java', 'Java producer, 16 KB batches'],
+      ['durable-jobs', 'sequential queue.add, one worker'],
+      ['durable-commits', 'offset commits of 12 groups'],
+      ['durable-transactions', 'transactions of eight producers'],
+    ],
+  },
   batches: {
     title: 'Single node with replayed requests',
     rows: [
@@ -55,16 +75,16 @@ const CHARTS: Readonly<Record<string, { readonly title: string; readonly rows: r
 
 /** Returns SVG by file name. A chart needs at least one load that has also run on Kafka. */
 export function renderCharts(results: readonly LoadResult[]): Record<string, string> {
-  const charts = Object.entries(CHARTS).flatMap(([name, { title, rows }]) => {
-    const groups = rows.flatMap((row) => groupOf(row, results) ?? []);
+  const charts = Object.entries(CHARTS).flatMap(([name, { title, rows, peer = KAFKA }]) => {
+    const groups = rows.flatMap((row) => groupOf(row, peer, results) ?? []);
     return groups.length === 0 ? [] : [[`bench-${name}.svg`, barChart({ title, names: ['Sluice', KAFKA], groups })]];
   });
   return Object.fromEntries(charts);
 }
 
-function groupOf([name, title, index = 0]: Row, results: readonly LoadResult[]): BarGroup | undefined {
+function groupOf([name, title, index = 0]: Row, peer: string, results: readonly LoadResult[]): BarGroup | undefined {
   const result = results.find(({ load }) => load.name === name);
-  const pair = result?.pairs.find(([, other]) => other?.label === KAFKA);
+  const pair = result?.pairs.find(([, other]) => other?.label === peer);
   if (result === undefined || pair === undefined) return undefined;
   const figure = result.load.figures[index]!;
   return {

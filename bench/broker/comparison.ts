@@ -21,12 +21,13 @@ import { bulk, bulkReplicated } from './bulk-loads.ts';
 import { renderCharts } from './charts.ts';
 import { CLIENT_LOADS, TLS_LOADS } from './client-loads.ts';
 import { disturbed } from './disturbed-load.ts';
+import { DURABLE_LOADS } from './durable-loads.ts';
 import { ENCRYPTED_LOADS } from './encrypted-loads.ts';
 import { cold, everyday, flushed, light, lightFlushed, secured } from './everyday-loads.ts';
 import { catchUp, failover } from './failure-loads.ts';
 import { renderGoals } from './goals.ts';
 import { idle } from './idle-load.ts';
-import { cpuMicroseconds, KAFKA, type Load, type Size, type WarmUp, type Window } from './load.ts';
+import { cpuMicroseconds, fsyncing, KAFKA, type Load, type Size, SLUICE, type WarmUp, type Window } from './load.ts';
 import { nodeClient } from './node-client-load.ts';
 import { type Nodes, type Product, type Server, startNodes, type Topology } from './nodes.ts';
 import { peakMemory, start } from './process-loads.ts';
@@ -66,6 +67,7 @@ export const LOADS: readonly Load[] = [
   catchUp,
   consumerFailover,
   ...STATEFUL_LOADS,
+  ...DURABLE_LOADS,
   ...RECORDED_LOADS,
   ...CLIENT_LOADS,
   peakMemory,
@@ -97,6 +99,7 @@ export const PUBLISHED: readonly string[] = [
   'offset-commits',
   'compaction',
   'large-records',
+  ...DURABLE_LOADS.map(({ name }) => name),
   'single',
   'together',
   '16k',
@@ -127,6 +130,8 @@ interface Side extends Measured {
   readonly kind: Product['kind'] | Reference['kind'];
   /** The nodes that get the load itself, and not its baseline. */
   readonly nodes?: Nodes;
+  /** Default: that of the load. */
+  readonly warmUpRule?: WarmUp;
   run(): Promise<Window>;
 }
 
@@ -186,7 +191,7 @@ async function measure(load: Load, servers: Servers, options: ComparisonOptions)
     await flushPageCache();
     for (const side of sides) {
       if (side.nodes !== undefined) await load.prime?.(side.nodes, size);
-      if (load.warmUp !== undefined) await warm(side, load.warmUp, size);
+      if (load.warmUp !== undefined) await warm(side, side.warmUpRule ?? load.warmUp, size);
     }
   }
   const endProfile = profile && startProfile(profile, own, profilePath(load, options));
@@ -211,7 +216,7 @@ async function pairSides(load: Load, own: Nodes, servers: Servers, options: Comp
     run: () => load.run(nodes, size),
     windows: [],
   });
-  const sluice = sideOf('Sluice', own);
+  const sluice = sideOf(SLUICE, own);
   const pairs: Side[][] = [];
   if (baseline !== undefined) {
     const { label, topology = load.topology } = baseline;
@@ -234,7 +239,23 @@ async function pairSides(load: Load, own: Nodes, servers: Servers, options: Comp
     const { label, mode, kind } = reference;
     pairs.push([sluice, { label, mode, kind, run: () => run(server, size), windows: [] }]);
   }
-  return pairs.length > 0 ? pairs : [[sluice]];
+  if (pairs.length === 0) pairs.push([sluice]);
+  return [...pairs, ...fsyncPairs(load, pairs, size)];
+}
+
+/** Compares the same servers with fsync, and then the two defaults: Sluice with fsync, and Kafka without. */
+function fsyncPairs({ withFsync }: Load, pairs: readonly Side[][], size: Size): Side[][] {
+  if (withFsync === undefined) return [];
+  const sideOf = ({ label, kind, nodes }: Side): Side => ({
+    label: fsyncing(label),
+    kind,
+    warmUpRule: withFsync.warmUp,
+    run: () => withFsync.run(nodes!, size),
+    windows: [],
+  });
+  const sluice = sideOf(pairs[0]![0]!);
+  const kafka = pairs.flat().filter(({ kind }) => kind === 'kafka');
+  return [...pairs.map(([, ...other]) => [sluice, ...other.map(sideOf)]), ...kafka.map((side) => [sluice, side])];
 }
 
 async function warm(side: Side, warmUp: WarmUp, size: Size): Promise<void> {

@@ -1,9 +1,7 @@
 /** Four librdkafka producers and a consumer at a constant rate on three nodes: warm, cold, secured, and with a sync for each write. */
-import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
+import { measureSyncMs } from '../harness/fsync-time.ts';
 import { compileProgram, runMeasured } from '../harness/native-program.ts';
 import { deleteTopic } from '../harness/new-topic.ts';
-import { median } from '../harness/results.ts';
 import { cpuPer, type Figure, type Load, p99, type Size, type Window } from './load.ts';
 import { MINIMAL_REPLICATION, sendToReplicas } from './minimal-replication/reference.ts';
 import { type Nodes, startNodes } from './nodes.ts';
@@ -19,7 +17,6 @@ const LIGHT_RATE = 200;
 const PRIMING = { rate: 2000, seconds: 5 };
 /** Loads that need more CPU time measure it as precisely in shorter windows. */
 const SHORT_WINDOW_SHARE = 0.7;
-const SYNCS = 50;
 /** In windows of the everyday load, which have 6 s. */
 const COLD_WINDOWS = { first: 5, later: 3 };
 
@@ -139,17 +136,4 @@ async function send(nodes: Nodes, { rate, seconds, topic = 'everyday', propertie
   const parameters = [nodes.bootstrap, topic, PARTITIONS, RECORD_BYTES, rate, seconds, ...properties];
   const { numbers, cpu } = await runMeasured(program, parameters, nodes.pids);
   return { count: numbers[0]!, seconds: numbers[1]!, p50Ms: numbers[2]! / 1000, p99Ms: numbers[3]! / 1000, cpu };
-}
-
-/** The median time to append a record to a file and to sync it. */
-function measureSyncMs(directory: string): number {
-  const [file, record] = [openSync(join(directory, 'synced'), 'a'), Buffer.alloc(RECORD_BYTES)];
-  const times = Array.from({ length: SYNCS }, () => {
-    const startedAt = performance.now();
-    writeSync(file, record);
-    fdatasyncSync(file);
-    return performance.now() - startedAt;
-  });
-  closeSync(file);
-  return median(times);
 }

@@ -5,11 +5,11 @@ import { backlog } from './backlog-loads.ts';
 import { badDay } from './bad-day-load.ts';
 import { bulk } from './bulk-loads.ts';
 import { CLIENT_LOADS } from './client-loads.ts';
-import { KAFKA } from './load.ts';
+import { fsyncing, KAFKA, SLUICE } from './load.ts';
 import { MINIMAL_REPLICATION } from './minimal-replication/reference.ts';
 import { nodeClient } from './node-client-load.ts';
 import { BARE_TLS, JETSTREAM, MINIMAL_NODE } from './references.ts';
-import { isFastestMode, type LoadResult, medianOf } from './tables.ts';
+import { isFastestMode, type LoadResult, medianOf, sideOf } from './tables.ts';
 
 /** Whether the limit is the least or the most follows from the figure. */
 interface Goal {
@@ -18,13 +18,36 @@ interface Goal {
   readonly limit: number;
   /** The label of the other side. Default: the load's baseline. Null: the limit is for Sluice's own figure. */
   readonly to?: string | null;
+  /** The label of Sluice's side. Default: the one without fsync. */
+  readonly from?: string;
   /** An index into the figures of the load. Default: the first. */
   readonly figure?: number;
 }
 
 const MINIMAL = MINIMAL_NODE[0]!.label;
 
+function fsyncGoals(load: string, throughput: number, cpu: number): Goal[] {
+  const sides = { load, from: fsyncing(SLUICE), to: fsyncing(KAFKA) };
+  return [
+    { measure: `${load}: throughput with fsync`, ...sides, limit: throughput },
+    { measure: `${load}: CPU with fsync`, ...sides, figure: 1, limit: cpu },
+  ];
+}
+
 const GOALS: readonly Goal[] = [
+  ...fsyncGoals('durable-1', 2, 0.5),
+  ...fsyncGoals('durable-8', 2.5, 0.33),
+  ...['durable-bulk', 'durable-lz4', 'durable-zstd'].flatMap((load) => [
+    ...fsyncGoals(load, 4.5, 0.33),
+    { measure: `${load}: throughput with fsync`, load, from: fsyncing(SLUICE), to: KAFKA, limit: 0.75 },
+  ]),
+  ...['durable-bulk', 'durable-lz4', 'durable-zstd', 'validated-snappy', 'validated-gzip'].map((load) => ({
+    measure: `${load}: CPU without fsync`,
+    load,
+    figure: 1,
+    to: KAFKA,
+    limit: 0.5,
+  })),
   ...[0.5, 0.15, 0.5, 0.05, 0.08].map((limit, figure) => ({
     measure: badDay.figures[figure]!.name,
     load: badDay.name,
@@ -109,11 +132,12 @@ export function renderGoals(results: readonly LoadResult[]): string {
   return table(['metric', 'baseline', 'value', 'goal', 'result'], rows);
 }
 
-function goalRow(goal: Goal, { load, pairs }: LoadResult): string[] {
-  const { measure, limit, to = load.baseline!.label } = goal;
+function goalRow(goal: Goal, result: LoadResult): string[] {
+  const { load, pairs } = result;
+  const { measure, limit, from = SLUICE, to = load.baseline!.label } = goal;
   const figure = load.figures[goal.figure ?? 0]!;
   const other = pairs.find(([, side]) => side?.label === to && isFastestMode(side, pairs))?.[1];
-  const value = medianOf(pairs[0]?.[0], figure) / (to === null ? 1 : medianOf(other, figure));
+  const value = medianOf(sideOf(result, from), figure) / (to === null ? 1 : medianOf(other, figure));
   const [sign, isMet] = figure.better === 'higher' ? ['≥', value >= limit] : ['≤', value <= limit];
   const verdict = isMet ? 'met' : 'missed';
   const label = other?.warmUp?.isFlat === false ? `${to} (not warm)` : (to ?? '');

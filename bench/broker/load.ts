@@ -4,6 +4,10 @@ import type { Nodes, Server, Topology } from './nodes.ts';
 import type { Reference } from './references.ts';
 
 export const KAFKA = 'Apache Kafka';
+export const SLUICE = 'Sluice';
+
+/** The label of a server while it runs `Load.withFsync`. */
+export const fsyncing = (label: string): string => `${label} with fsync`;
 
 export interface Size {
   /** A factor for the length of windows. */
@@ -28,7 +32,7 @@ export interface Window {
   readonly p50Ms?: number;
   readonly p99Ms?: number;
   readonly readMegabytesPerSecond?: number;
-  readonly syncMs?: number;
+  readonly syncMs?: number | undefined;
   /** The longest wait during each disturbance. */
   readonly waitsMs?: Readonly<Record<string, number>>;
   /** How long each disturbance has lasted. */
@@ -88,6 +92,8 @@ export interface Load {
     readonly topology?: Topology;
     run(nodes: Nodes, size: Size): Promise<Window>;
   };
+  /** The same load on the same nodes, with an fsync before each acknowledgment. It warms up after the load itself. */
+  readonly withFsync?: { readonly warmUp: WarmUp; run(nodes: Nodes, size: Size): Promise<Window> } | undefined;
   /** Creates what the load needs. */
   prepare?(nodes: Nodes, size: Size): Promise<unknown>;
   /** Runs once before the warm-up, unless the size has none. */

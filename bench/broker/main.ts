@@ -4,7 +4,7 @@
  * usage: npm run bench -- [broker] [OPTION]...
  *   --out DIRECTORY       also write the tables, JSON results and charts to this directory
  *   --smoke               only check that everything runs
- *   --only NAME,...       run only these workloads
+ *   --only NAME,...       run only these workloads; a name may end in *
  *   --published           run only the workloads of the comparison in docs/reference/performance.md
  *   --rounds N            number of rounds per workload
  *   --peer kafka|none     `none` skips Apache Kafka, NATS and MinIO
@@ -42,10 +42,7 @@ function parse(): ComparisonOptions {
   const rounds = Number(values.rounds ?? (smoke ? 1 : 3));
   if (!Number.isInteger(rounds) || rounds < 1)
     throw new Error(`--rounds ${values.rounds}: must be a whole number of at least 1`);
-  const only = values.only?.split(',') ?? (values.published ? PUBLISHED : undefined);
-  const unknown = only?.find((name) => !LOADS.some((load) => load.name === name));
-  if (unknown !== undefined)
-    throw new Error(`--only ${unknown}: must be one of ${LOADS.map(({ name }) => name).join(', ')}`);
+  const only = values.only?.split(',').flatMap(loadsNamed) ?? (values.published ? PUBLISHED : undefined);
   const size = quick ? QUICK : FULL;
   return {
     out,
@@ -58,6 +55,15 @@ function parse(): ComparisonOptions {
     hasLimits: !quick || values.limits,
     against: values.against === undefined ? undefined : resolve(values.against),
   };
+}
+
+function loadsNamed(pattern: string): string[] {
+  const names = LOADS.map(({ name }) => name);
+  const found = names.filter((name) =>
+    pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern,
+  );
+  if (found.length === 0) throw new Error(`--only ${pattern}: must be one of ${names.join(', ')}`);
+  return found;
 }
 
 // Ends the servers, too.

@@ -26,10 +26,12 @@ export type Product =
  * `TLS` is one node with a second listener, whose certificate is signed by `ca.crt` in `home`. Secured nodes have one with SASL too.
  * Nodes with SCRAM have a further listener with only TLS, for each other.
  * `default node` is `one node` with the default address for HTTP. `three aged nodes` are `three nodes` whose logs a load replaces.
+ * A `durable node` has its product's default flush policy, which its loads change at runtime.
  */
 export type Topology =
   | 'one node'
   | 'default node'
+  | 'durable node'
   | 'aged node'
   | 'compacting node'
   | 'many partitions'
@@ -237,7 +239,7 @@ function writeProperties(layout: Layout, index: number): string {
     'share.coordinator.state.topic.min.isr': Math.min(2, ports.length),
     'group.initial.rebalance.delay.ms': 0,
     // This is Kafka's default. By its own default, Sluice would fsync each write to a single replica.
-    ...NO_FSYNC,
+    ...(topology !== 'durable node' && NO_FSYNC),
     // With the default, most of 1,000 connections wait for the kernel to repeat their first packet.
     'socket.listen.backlog.size': 1024,
     // The data of one window must be gone before the next one, or the kernel would write it meanwhile.

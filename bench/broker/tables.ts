@@ -1,6 +1,6 @@
-/** Formats the results of the comparison: a table of ratios, and one with the CPU time and warm-up of each server. */
+/** Formats the results of the comparison: a table of ratios, one with the CPU time and warm-up of each server, and a summary of fsync. */
 import { formatNumber, median, table } from '../harness/results.ts';
-import { cpuMicroseconds, type Figure, type Load, type Window } from './load.ts';
+import { cpuMicroseconds, type Figure, fsyncing, KAFKA, type Load, SLUICE, type Window } from './load.ts';
 
 /** One server under one load. */
 export interface Measured {
@@ -20,7 +20,42 @@ export interface LoadResult {
 export function renderTables(results: readonly LoadResult[]): string {
   const ratios = ['workload', 'metric', 'better', 'Sluice', 'baseline', 'baseline value', 'ratio', 'ratio by round'];
   const costs = ['workload', 'server', 'CPU per', 'user, µs', 'system, µs', 'total, µs', 'Sluice / server', 'warm-up'];
-  return `${table(ratios, results.flatMap(ratioRows))}\n\n${table(costs, results.flatMap(costRows))}`;
+  const tables = [table(ratios, results.flatMap(ratioRows)), table(costs, results.flatMap(costRows))];
+  return [...tables, ...fsyncTable(results)].join('\n\n');
+}
+
+/** The columns of the summary: the labels of both sides, and an index into the figures of the load. */
+const FSYNC_COLUMNS = [
+  ['Both fsync: throughput', fsyncing(SLUICE), fsyncing(KAFKA), 0],
+  ['Both fsync: CPU time', fsyncing(SLUICE), fsyncing(KAFKA), 1],
+  ['Neither fsyncs: throughput', SLUICE, KAFKA, 0],
+  ['Neither fsyncs: CPU time', SLUICE, KAFKA, 1],
+  ['Defaults: throughput', fsyncing(SLUICE), KAFKA, 0],
+] as const;
+
+/** Sluice's ratios to Kafka on the `durable node`, as docs/reference/performance.md shows them. */
+function fsyncTable(results: readonly LoadResult[]): string[] {
+  const rows = results
+    .filter((result) => result.load.topology === 'durable node' && sideOf(result, KAFKA) !== undefined)
+    .map((result) => {
+      const cells = FSYNC_COLUMNS.map(([, ownLabel, otherLabel, index]) => {
+        const [own, other, figure] = [
+          sideOf(result, ownLabel),
+          sideOf(result, otherLabel),
+          result.load.figures[index]!,
+        ];
+        if (own === undefined || other === undefined) return '';
+        const [, , ratio, spread] = comparedCells(own.windows.map(figure.of), other, figure);
+        return `${ratio} (${spread})${other.warmUp?.isFlat === false ? ' \\*' : ''}`;
+      });
+      const syncsMs = result.pairs.flat().flatMap(({ windows }) => windows.flatMap(({ syncMs }) => syncMs ?? []));
+      return [result.load.title, ...cells, formatNumber(median(syncsMs))];
+    });
+  return rows.length === 0 ? [] : [table(['Workload', ...FSYNC_COLUMNS.map(([name]) => name), 'fsync (ms)'], rows)];
+}
+
+export function sideOf({ pairs }: LoadResult, label: string): Measured | undefined {
+  return pairs.flat().find((side) => side.label === label);
 }
 
 function ratioRows({ load, pairs }: LoadResult): string[][] {
@@ -29,7 +64,8 @@ function ratioRows({ load, pairs }: LoadResult): string[][] {
     .flatMap(([own, other]) =>
       load.figures.map((figure) => {
         const values = own!.windows.map(figure.of);
-        const cells = [load.title, figure.name, figure.better, formatNumber(median(values))];
+        const title = own!.label === SLUICE ? load.title : `${load.title} (${own!.label})`;
+        const cells = [title, figure.name, figure.better, formatNumber(median(values))];
         return [...cells, ...(other === undefined ? ['', '', '', ''] : comparedCells(values, other, figure))];
       }),
     );
@@ -59,9 +95,9 @@ export function isFastestMode(side: Measured | undefined, pairs: LoadResult['pai
 function costRows({ load, pairs }: LoadResult): string[][] {
   if (load.warmUp === undefined || pairs.length === 0) return [];
   const cost = ({ windows }: Measured): number => median(windows.map(cpuMicroseconds));
-  const sluice = pairs[0]![0]!;
   return [...new Set(pairs.flat())].map((side) => {
     const { label, mode, windows, warmUp } = side;
+    const sluice = pairs.find((pair) => pair.includes(side))![0]!;
     const part = (kind: 'user' | 'system'): string =>
       formatNumber(median(windows.map(({ cpu, count }) => (cpu[kind] * 1e6) / count)));
     return [

@@ -1,3 +1,4 @@
+import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
@@ -11,8 +12,8 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.*;
 
 /**
- * The clients of broker/stateful-loads.ts. Reads one command per line, as NAME=VALUE pairs, and prints a number when the command
- * is done. One process serves all rounds and brokers, so that the clients are warm too.
+ * The clients of broker/stateful-loads.ts and durable-loads.ts. Reads one command per line, as NAME=VALUE pairs, and prints a number
+ * when the command is done. One process serves all rounds and brokers, so that the clients are warm too.
  */
 public class Stateful {
   interface Task { void run(int index) throws Exception; }
@@ -33,16 +34,21 @@ public class Stateful {
 
   final Map<String, String> options;
   final String topic;
+  /** Commands that count their operations also stop after the option `seconds`. */
+  final long deadlineNanos;
+  final AtomicLong operations = new AtomicLong();
 
   Stateful(String line) {
     options = Stream.of(line.split(" ")).map(pair -> pair.split("=")).collect(Collectors.toMap(pair -> pair[0], pair -> pair[1]));
     topic = options.get("topic");
+    deadlineNanos = System.nanoTime() + (long) (1e9 * Double.parseDouble(options.getOrDefault("seconds", "86400")));
   }
 
   double run() throws Exception {
     switch (options.get("command")) {
       case "fill" -> fill();
       case "fill-and-probe" -> { return fillAndProbe(); }
+      case "send-lines" -> sendLines();
       case "allow-compaction" -> set(ConfigResource.Type.TOPIC, "min.compaction.lag.ms", options.get("lagMs"));
       case "echo" -> echo();
       case "commit" -> inParallel(GROUPS, this::commit);
@@ -52,7 +58,29 @@ public class Stateful {
       case "monitor" -> monitor();
       default -> throw new IllegalArgumentException("unknown command: " + options);
     }
-    return 0;
+    return operations.get();
+  }
+
+  /** Call after each operation, or group of them. */
+  boolean hasTimeAfter(int count) {
+    operations.addAndGet(count);
+    return System.nanoTime() < deadlineNanos;
+  }
+
+  static final Map<String, List<byte[]>> LINES = new HashMap<>();
+
+  /** Sends the lines of a file in a loop, with the producer's default settings. */
+  void sendLines() throws Exception {
+    var file = options.get("file");
+    if (!LINES.containsKey(file)) LINES.put(file, Files.readAllLines(Path.of(file)).stream().map(String::getBytes).toList());
+    var lines = LINES.get(file);
+    var failure = new AtomicReference<Exception>();
+    Callback callback = (metadata, error) -> { if (error != null) failure.set(error); };
+    try (var producer = new KafkaProducer<>(config("compression.type", options.get("codec")), new ByteArraySerializer(), new ByteArraySerializer())) {
+      do for (var line : lines) producer.send(new ProducerRecord<>(topic, line), callback);
+      while (hasTimeAfter(lines.size()));
+    }
+    if (failure.get() != null) throw failure.get();
   }
 
   void fill() throws Exception {
@@ -109,7 +137,10 @@ public class Stateful {
 
   void commit(int group) {
     try (var consumer = consumer("service-" + group)) {
-      for (int offset = group; offset < number("count"); offset += GROUPS) consumer.commitSync(offsets(topic, offset));
+      for (int offset = group; offset < number("count"); offset += GROUPS) {
+        consumer.commitSync(offsets(topic, offset));
+        if (!hasTimeAfter(1)) break;
+      }
     }
   }
 
@@ -122,6 +153,7 @@ public class Stateful {
         for (int n = 0; n < 30; n++) producer.send(new ProducerRecord<>(topic, n % number("partitions"), "key", VALUES.get(n)));
         producer.sendOffsetsToTransaction(offsets(topic, offset), new ConsumerGroupMetadata("app-" + task));
         producer.commitTransaction();
+        if (!hasTimeAfter(1)) break;
       }
     }
   }

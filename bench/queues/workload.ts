@@ -18,6 +18,8 @@ export interface QueueServer {
   remove(): Promise<void>;
 }
 
+type QueueClient = Omit<QueueServer, 'remove'>;
+
 export interface Throughput {
   readonly jobsPerSecond: number;
   /** Of the server, per job. */
@@ -25,26 +27,26 @@ export interface Throughput {
 }
 
 export class Workload {
-  readonly #server: QueueServer;
+  readonly #server: QueueClient;
   #added = 0;
   #handled = 0;
   #lastHandledAt = 0;
   #waiting: { readonly maxBacklog: number; resolve(): void }[] = [];
 
   /** Resolves when the worker has handled its first job. */
-  static async start(server: QueueServer): Promise<Workload> {
+  static async start(server: QueueClient): Promise<Workload> {
     const workload = new Workload(server);
     await server.process(() => workload.#onJob());
     await workload.toIdleWorker(1);
     return workload;
   }
 
-  private constructor(server: QueueServer) {
+  private constructor(server: QueueClient) {
     this.#server = server;
   }
 
   /** Adds jobs for this time with that many calls in flight, and waits until all are handled. */
-  async atFullSpeed(durationMs: number, calls: number): Promise<Throughput> {
+  async atFullSpeed(durationMs: number, calls: number): Promise<Throughput & { readonly jobs: number }> {
     const [before, startedAt, cpuSince] = [this.#handled, performance.now(), watchCpu(this.#server.pids)];
     const keepAdding = async (): Promise<void> => {
       while (performance.now() - startedAt < durationMs) {
@@ -55,7 +57,7 @@ export class Workload {
     await Promise.all(Array.from({ length: calls }, keepAdding));
     await this.#untilBacklog(0);
     const [jobs, seconds, cpu] = [this.#handled - before, (performance.now() - startedAt) / 1000, cpuSince()];
-    return { jobsPerSecond: jobs / seconds, cpuUs: ((cpu.user + cpu.system) * 1e6) / jobs };
+    return { jobs, jobsPerSecond: jobs / seconds, cpuUs: ((cpu.user + cpu.system) * 1e6) / jobs };
   }
 
   /** Returns for each job the milliseconds from the call of `add` to the call of the handler. */
