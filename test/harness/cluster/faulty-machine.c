@@ -3,7 +3,7 @@
  * short or take long, and the wall clock is wrong. The faults are read from a file of 32-bit numbers in shared memory,
  * so they can change while the program runs:
  *
- *   0  disk faults: the bits WRITE_FAILS, SYNC_FAILS, SHORT_WRITES, SLOW, SATURATED and HANGING
+ *   0  disk faults: the bits WRITE_FAILS, SYNC_FAILS, SHORT_WRITES, SLOW, SATURATED, HANGING and SLOW_SYNC
  *   1  how long a slow write or sync takes, in ms
  *   2  how far the wall clock is ahead, in seconds
  *   3  how many bytes a saturated disk writes in a second
@@ -25,7 +25,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { WRITE_FAILS = 1, SYNC_FAILS = 2, SHORT_WRITES = 4, SLOW = 8, SATURATED = 16, HANGING = 32 };
+enum { WRITE_FAILS = 1, SYNC_FAILS = 2, SHORT_WRITES = 4, SLOW = 8, SATURATED = 16, HANGING = 32, SLOW_SYNC = 64 };
 enum { FIELDS = 4 };
 
 static const volatile int32_t no_faults[FIELDS];
@@ -93,7 +93,9 @@ static int32_t disk_faults_of(int file, size_t bytes) {
 }
 
 static int fails(int file, int32_t kind) {
-  if (!(disk_faults_of(file, 0) & kind)) return 0;
+  int32_t faults = disk_faults_of(file, 0);
+  if (faults & SLOW_SYNC) usleep((useconds_t)fields[1] * 1000);
+  if (!(faults & kind)) return 0;
   errno = EIO;
   return 1;
 }

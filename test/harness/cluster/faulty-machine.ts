@@ -16,6 +16,7 @@ const DISK_FAULTS = {
   slow: 8,
   saturated: 16,
   hanging: 32,
+  'slow sync': 64,
 } as const;
 const FIELDS = 4;
 const NUMBER_BYTES = 4;
@@ -23,7 +24,7 @@ const SOURCE = join(projectRoot, 'test', 'harness', 'cluster', 'faulty-machine.c
 
 export interface MachineFault {
   readonly disk?: keyof typeof DISK_FAULTS;
-  /** The duration of each write and sync if the disk is slow. */
+  /** The duration of each write and sync if the disk is slow, or of each sync alone. */
   readonly delayMs?: number;
   /** The throughput of a saturated disk. Writes and fsyncs queue up behind each other. */
   readonly bytesPerSecond?: number;

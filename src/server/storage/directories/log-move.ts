@@ -82,7 +82,8 @@ export class LogMove {
       await this.#catchUp();
       await this.#flush();
       await this.#catchUp();
-      await handover.blocked;
+      do await handover.blocked;
+      while (handover.blocked !== undefined);
       if (this.#cancelled) return;
       const completed = this.#complete(onComplete);
       const ended = Promise.race([Promise.allSettled([completed]), this.#cancellation]);

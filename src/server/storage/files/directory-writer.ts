@@ -15,6 +15,7 @@ import {
 } from '../../system/file-threads/write-thread.ts';
 import { DirectoryFile } from './directory-file.ts';
 import type { DirectoryFiles } from './directory-files.ts';
+import { FlushSlots } from './flush-slots.ts';
 import { ROUND_MS, WriteBacklog } from './write-backlog.ts';
 
 /**
@@ -78,6 +79,7 @@ const PROBE: QueuedJob = { begin: () => ({ kind: 'probe' }), finish: () => undef
 
 export class DirectoryWriter {
   readonly backlog = new WriteBacklog();
+  readonly #flushSlots = new FlushSlots();
   readonly #options: DirectoryWriterOptions;
   readonly #clock: Clock;
   readonly #ioBatch: IoBatch;
@@ -128,6 +130,11 @@ export class DirectoryWriter {
   /** Whether the logs write in the thread. */
   get isActive(): boolean {
     return this.#isActive;
+  }
+
+  /** Undefined while the directory has its own threads, which keep its fsyncs off the thread pool. */
+  get flushSlots(): FlushSlots | undefined {
+    return this.#isActive ? undefined : this.#flushSlots;
   }
 
   get canStartThread(): boolean {

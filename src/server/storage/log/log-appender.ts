@@ -78,7 +78,7 @@ export class LogAppender {
     const maxTimestamp = appendTimeMs === batch.NO_TIMESTAMP ? valid.maxTimestamp : appendTimeMs;
     const rejected = writes.add(bytes, lastOffset, maxTimestamp, time);
     if (rejected !== undefined) this.#producers.expectRetry(bytes);
-    return this.#appended(rejected, firstOffset, lastOffset, appendTimeMs);
+    return this.#appended(rejected, firstOffset, lastOffset, appendTimeMs, options.origin === 'client');
   }
 
   /**
@@ -160,9 +160,10 @@ export class LogAppender {
     firstOffset: Offset,
     lastOffset: Offset,
     appendTimeMs: Timestamp,
+    isFromProducer = false,
   ): AppendOutcome {
     const { durability, offsets, writes, config } = this.#log;
-    const durable = rejected === undefined ? durability.flushIfDue(config.flushMessages) : undefined;
+    const durable = rejected === undefined ? durability.flushIfDue(config.flushMessages, isFromProducer) : undefined;
     writes.report();
     const startOffset = offsets.start;
     return rejected ?? { ok: true, firstOffset, lastOffset, appendTimeMs, startOffset, duplicate: false, durable };

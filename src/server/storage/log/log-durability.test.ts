@@ -509,6 +509,51 @@ test('a flush that starts during another one waits for it, even if it has nothin
   assert.throws(() => log.maintenance.roll(), { code: 'EIO' }, 'a roll does not rely on the running fsync either');
 });
 
+test('eight logs of a directory fsync at a time, and the appends to a waiting log share its flush', async () => {
+  const { disk, clock, run, dependencies, takeIo } = logFixture();
+  const logs = Array.from({ length: 9 }, (_, index) => newLog(`/u-${index}`, { flushMessages: 1 }, dependencies));
+  for (const log of logs) appendEach(log, ['a']);
+  await run();
+  disk.syncDelay = () => new Promise((resolve) => clock.after(10, resolve));
+  takeIo();
+  for (const log of logs) appendEach(log, ['b']);
+  await run(5);
+  appendEach(logs[8]!, ['c']);
+  await run(14);
+  assert.deepEqual([takeIo('sync').length, logs[8]!.recoveryPoint], [8, 1]);
+  await run(100);
+  assert.deepEqual([takeIo('sync').length, logs[8]!.recoveryPoint], [1, 3]);
+});
+
+describe("the broker's own record after the acknowledgment of a producer", () => {
+  /** Returns how long the fsync of the broker's record takes, and that of the producer's next one if it sends one. */
+  async function latencies({ fsyncMs, pauseMs = 0, sendsAgain = true }) {
+    const { log, disk, clock, run } = logFixture({ flushMessages: 1 });
+    disk.syncDelay = (path) =>
+      path.endsWith('.log') ? new Promise((resolve) => clock.after(fsyncMs, resolve)) : undefined;
+    produce(log);
+    await run(fsyncMs + pauseMs);
+    produce(log);
+    await run(fsyncMs);
+    const startedMs = clock.monotonicMs();
+    const timed = (outcome) => outcome.durable.then(() => clock.monotonicMs() - startedMs);
+    const results = [timed(coordinate(log))];
+    await run();
+    if (sendsAgain) results.push(timed(produce(log)));
+    await run(100);
+    return Promise.all(results);
+  }
+
+  for (const [name, options, expected] of [
+    ["shares the fsync of the producer's next record", { fsyncMs: 10 }, [10, 10]],
+    ['waits a quarter of an fsync for that record', { fsyncMs: 8, sendsAgain: false }, [10]],
+    ['does not wait for a producer that pauses', { fsyncMs: 10, pauseMs: 3, sendsAgain: false }, [10]],
+    ['does not wait on a fast disk', { fsyncMs: 0.5, sendsAgain: false }, [0.5]],
+  ]) {
+    test(name, async () => assert.deepEqual(await latencies(options), expected));
+  }
+});
+
 test('a log can begin at any offset without a topic id, and flush.messages=0 requires no flush', async () => {
   const fixture = logFixture({ flushMessages: 0 });
   const log = createLog(

@@ -8,7 +8,9 @@ import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { isTransient } from '../base/storage-errors.ts';
 import { isOutOfDescriptors, retryForDescriptors } from '../files/descriptor-shortage.ts';
+import type { FlushSlots } from '../files/flush-slots.ts';
 import type { Segment } from '../segment/segment.ts';
+import { FlushLinger } from './flush-linger.ts';
 import type { Uses } from './log-context.ts';
 import type { LogHealth } from './log-health.ts';
 import type { LogSegments } from './log-segments.ts';
@@ -21,6 +23,7 @@ interface DurableParts
     | 'fileSystem'
     | 'clock'
     | 'logger'
+    | 'writer'
     | 'partitionDirectory'
     | 'offsets'
     | 'epochs'
@@ -51,10 +54,13 @@ function throwNotWritten(error: unknown): never {
 export class LogDurability {
   readonly resumeSnapshots: ResumeSnapshots;
   readonly #parts: DurableParts;
+  readonly #linger: FlushLinger;
   /** The next flush, before it begins. It covers everything that is appended until then. */
   #waiting: Promise<void> | undefined;
   #running: Promise<void> = Promise.resolve();
   #isRunning = false;
+  /** Set while the running flush holds one of these slots. */
+  #slots: FlushSlots | undefined;
   /**
    * The log was truncated, and that is not durable yet. Nothing may be appended before it is: a power loss could
    * bring the old bytes back after the new ones, or between them.
@@ -76,6 +82,7 @@ export class LogDurability {
   constructor(parts: DurableParts) {
     this.#parts = parts;
     this.resumeSnapshots = new ResumeSnapshots(parts);
+    this.#linger = new FlushLinger(parts.clock);
     this.#lastFlushMs = this.#parts.clock.monotonicMs();
   }
 
@@ -99,15 +106,7 @@ export class LogDurability {
   flush(): Promise<void> {
     if (this.#successor !== undefined) return this.#successor.flush();
     if (this.#waiting !== undefined) return this.#waiting;
-    const begin = async (): Promise<void> => {
-      this.#waiting = undefined;
-      this.#isRunning = true;
-      try {
-        await this.#sync();
-      } finally {
-        this.#isRunning = false;
-      }
-    };
+    const begin = (): Promise<void> => this.#begin();
     // If an fsync is running, the next one starts after it. Otherwise wait for the end of this event loop turn, so that
     // all its appends share one fsync.
     const turn = this.#isRunning ? this.#running : new Promise<void>((resolve) => this.#parts.clock.afterTurn(resolve));
@@ -118,6 +117,30 @@ export class LogDurability {
     return this.#waiting;
   }
 
+  /** Appends that arrive while the flush lingers or waits for a slot still share it. */
+  async #begin(): Promise<void> {
+    const lingering = this.#linger.wait();
+    if (lingering !== undefined) await lingering;
+    this.#slots = this.#parts.writer?.flushSlots;
+    const slot = this.#slots?.take();
+    if (slot !== undefined) await slot;
+    this.#waiting = undefined;
+    this.#isRunning = true;
+    const onEnd = this.#linger.timeFlush();
+    try {
+      await this.#sync();
+    } finally {
+      onEnd?.();
+      this.#releaseSlot();
+      this.#isRunning = false;
+    }
+  }
+
+  #releaseSlot(): void {
+    this.#slots?.release();
+    this.#slots = undefined;
+  }
+
   /** Like `flush`, and stores a snapshot at which crash recovery can resume. */
   flushWithSnapshot(): Promise<void> {
     this.#isSnapshotDue = true;
@@ -125,12 +148,13 @@ export class LogDurability {
   }
 
   /** Like `flush`, for everything appended so far. Also rejects if a pending write fails. */
-  flushAfterWrites(): Promise<void> {
-    if (this.#parts.staged.isEmpty) return this.flush();
-    const flushed = this.#parts
-      .pendingWrites()
-      .written()
-      .then(() => this.flush());
+  flushAfterWrites(isForProducer = false): Promise<void> {
+    const flush = (): Promise<void> => {
+      if (isForProducer) this.#linger.noteProducer();
+      return this.flush();
+    };
+    if (this.#parts.staged.isEmpty) return flush();
+    const flushed = this.#parts.pendingWrites().written().then(flush);
     flushed.catch(() => undefined);
     return flushed;
   }
@@ -144,13 +168,13 @@ export class LogDurability {
   }
 
   /** Flushes if `flushMessages` records were appended since the last flush (flush.messages). */
-  flushIfDue(flushMessages: number): Promise<void> | undefined {
+  flushIfDue(flushMessages: number, isForProducer: boolean): Promise<void> | undefined {
     if (flushMessages < 1) return undefined;
     const { end } = this.#parts.staged;
     const { recoveryPoint } = this.#parts.offsets;
     if (end - Math.max(recoveryPoint, this.#requestedTo) < flushMessages) return undefined;
     this.#requestedTo = end;
-    return this.#flushRequested();
+    return this.#flushRequested(isForProducer);
   }
 
   /** Takes over the flushes that the staged batches of `other` are waiting for. */
@@ -166,8 +190,8 @@ export class LogDurability {
     return this.#requestedTo > recoveryPoint ? recoveryPoint : end;
   }
 
-  #flushRequested(): Promise<void> {
-    const flushed = this.flushAfterWrites();
+  #flushRequested(isForProducer = false): Promise<void> {
+    const flushed = this.flushAfterWrites(isForProducer);
     void flushed.then(this.#onFlushed, this.#onFlushFailed);
     return flushed;
   }
@@ -226,6 +250,7 @@ export class LogDurability {
 
   #mayRetry(error: unknown): boolean {
     const { health } = this.#parts;
+    this.#releaseSlot();
     health.noteError(error, 'make the log durable');
     return health.isOnline && !this.#isClosing;
   }
@@ -261,6 +286,8 @@ export class LogDurability {
       await segment.sync();
     }
     await partitionDirectory.syncMetadata();
+    // Many logs share each write of a checkpoint, so the rest must not be limited to a few of them.
+    this.#releaseSlot();
     if (await snapshots.sync()) partitionDirectory.noteChange();
     // The epochs are written from the start offset on. If an older, lower start offset were restored by a crash, the
     // epochs before it would be unknown. The start can change while it is written, so check again without waiting.

@@ -108,6 +108,8 @@ export class LogWrites {
   #hasJob = false;
   #onJobEnd: (() => void) | undefined;
   #isWritingBack = false;
+  /** Writes are blocked until the indexes are durable, so that the next one can roll. */
+  #isPreparingRoll = false;
   #bulkLoadEndMs = Number.NEGATIVE_INFINITY;
   /** After a failure, index entries stay in memory until an append succeeds, so that their job is not retried in a loop. */
   #skipsIndexes = false;
@@ -133,7 +135,12 @@ export class LogWrites {
 
   /** Call before an append is checked, because it may finish earlier writes. */
   prepare(time: WriteTime): void {
-    if (time === 'now') this.writeNow();
+    if (time === 'now' || (this.#isPreparingRoll && this.#isBacklogFull())) this.writeNow();
+  }
+
+  #isBacklogFull(): boolean {
+    const { backlog } = this.#log.writer!;
+    return backlog.bytes >= backlog.maxAdmittedBytes;
   }
 
   /** Keeps no reference to `bytes`, unless it holds their `SharedFrame`. If they are rejected, none of them are in the log. Call `report` afterwards. */
@@ -144,6 +151,7 @@ export class LogWrites {
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'batched';
     const frame = this.#staged.frameToHold(bytes);
     if (frame !== undefined && this.#log.writer!.noteLargeBatch(bytes.length)) this.#expectBulkLoad();
+    if (time !== 'now') this.#prepareRoll(bytes.length, lastOffset, maxTimestamp);
     if (time !== 'now' && (this.#needsThread(this.#staged.sizeBytes + bytes.length) || this.blocked !== undefined)) {
       if (this.#isOverflowing())
         return rejectAppend(ErrorCode.REQUEST_TIMED_OUT, 'too many records are waiting to be written to disk');
@@ -161,6 +169,21 @@ export class LogWrites {
     const { end } = this.#log.offsets;
     for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) verifications.noteAppend(bytes, at, end);
     return undefined;
+  }
+
+  /**
+   * Partitions that were created together also roll together, and their index fsyncs would block the event loop for seconds on a slow
+   * disk. So a flush does them first. Blocked writes get no backpressure, and `prepare` stops waiting if they fill the backlog.
+   */
+  #prepareRoll(bytes: number, lastOffset: Offset, maxTimestamp: Timestamp): void {
+    const { roller, durability, writer } = this.#log;
+    if (!roller.wouldSyncIndexes(bytes, lastOffset, maxTimestamp)) return;
+    if (writer === undefined || this.blocked !== undefined || this.isPending || this.#needsThread(bytes)) return;
+    this.#isPreparingRoll = true;
+    const end = (): void => {
+      this.#isPreparingRoll = false;
+    };
+    this.blockUntil(durability.flushWithSnapshot().then(end, end));
   }
 
   /** Backpressure does not apply to a stalled disk or a blocked log, so these limits bound their staged batches. */

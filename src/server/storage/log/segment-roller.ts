@@ -65,6 +65,13 @@ export class SegmentRoller {
     return firstBytes;
   }
 
+  /** Whether this write would fsync indexes on the event loop. In a log that fsyncs each write, that goes for most rolls. */
+  wouldSyncIndexes(bytes: number, lastOffset: Offset, maxTimestamp: Timestamp): boolean {
+    const { config, offsets } = this.#log;
+    if (config.flushMessages !== 1 || offsets.recoveryPoint < offsets.end) return false;
+    return this.#mustRoll(bytes, lastOffset, maxTimestamp);
+  }
+
   /** For a roll that cannot happen now, because the writer thread is using the active segment. */
   rollBeforeNextWrite(): void {
     this.#isRollDue = true;

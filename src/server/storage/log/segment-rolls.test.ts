@@ -105,6 +105,51 @@ for (const [name, config, prepare, synced] of [
   });
 }
 
+describe('in a log that fsyncs each write', () => {
+  /** Its segment is full and flushed, and an asynchronous fsync takes 5 ms. */
+  async function dueForRoll() {
+    const fixture = filledLog(4, { flushMessages: 1 });
+    const { disk, clock, run, takeIo } = fixture;
+    await run();
+    disk.syncDelay = () => new Promise((resolve) => clock.after(5, resolve));
+    takeIo();
+    return fixture;
+  }
+
+  test('an append that rolls waits for the indexes instead of fsyncing them on the event loop', async () => {
+    const { log, run, takeIo } = await dueForRoll();
+    const durable = [produce(log), coordinate(log)].map((outcome) => outcome.ok && outcome.durable);
+    await run(9);
+    assert.deepEqual([takeIo('sync', 'create'), log.endOffset], [['sync 0.index'], 4]);
+    await Promise.all([...durable, run(100)]);
+    const io = takeIo('sync', 'create').filter((name) => /index|log/.test(name) && !/^create .*index/.test(name));
+    assert.deepEqual(io, ['sync 0.timeindex', 'create 4.log', 'sync 4.log']);
+    assert.deepEqual([baseOffsets(log), log.recoveryPoint], [[0, 4], 6]);
+  });
+
+  test('appends stop waiting for the indexes once they fill the backlog', async () => {
+    const { log, run, takeIo, writer } = await dueForRoll();
+    produce(log);
+    await run(1);
+    writer.backlog.bytes += writer.backlog.maxAdmittedBytes;
+    produce(log);
+    assert.deepEqual(
+      [takeIo('sync'), baseOffsets(log), log.endOffset],
+      [['sync 0.index', 'sync 0.timeindex'], [0, 4], 5],
+    );
+    await run(100);
+    assert.equal(log.recoveryPoint, 6);
+  });
+
+  test('an append that waits for the indexes fails if their fsync does', async () => {
+    const { log, run, faults } = await dueForRoll();
+    faults.set('sync 0.index', 'EIO');
+    const outcome = produce(log);
+    await Promise.all([assert.rejects(outcome.ok ? outcome.durable! : Promise.resolve()), run(100)]);
+    assert.deepEqual([baseOffsets(log), log.offline], [[0], true]);
+  });
+});
+
 test('max.compaction.lag.ms limits the age of a segment only in a compacted topic', () => {
   const limit = (compactPolicy, maxCompactionLagMs) =>
     maxSegmentMs({ segmentMs: 10, compactPolicy, maxCompactionLagMs });

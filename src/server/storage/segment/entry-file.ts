@@ -32,6 +32,7 @@ export class EntryFile {
   /** Entries that are not in the file yet. */
   #tail: Buffer = EMPTY;
   #tailBytes = 0;
+  #runningSyncs = 0;
 
   constructor(
     options: { readonly slot: FileSlot; readonly entryBytes: number; readonly fileBytes: number },
@@ -276,16 +277,18 @@ export class EntryFile {
     if (!this.isDirty || this.slot.isRetired) return;
     const file = this.slot.borrow();
     this.isDirty = false;
+    this.#runningSyncs++;
     try {
       await file.sync();
     } finally {
+      this.#runningSyncs--;
       this.slot.giveBack();
     }
   }
 
-  /** Like `sync`, but synchronous. */
+  /** Like `sync`, but synchronous. Does not rely on an fsync that is still running. */
   syncNow(): void {
-    if (!this.isDirty) return;
+    if (!this.isDirty && this.#runningSyncs === 0) return;
     this.slot.use().syncNow();
     this.isDirty = false;
   }
