@@ -28,9 +28,10 @@ const ORDER_COUNT = 20_000;
 const FLUSH_OPTION = 'log.flush.interval.messages';
 const [BROKER_RESOURCE, SET, DELETE] = [4, 0, 1];
 
-/** For the first workload that runs a part of the broker, and for later ones. */
+/** For a new process, for the first workload that runs a part of the broker, and for later ones. */
+const NEW: WarmUp = { flatWindows: 4, maxSeconds: 90, minJvmSeconds: 40 };
 const COLD: WarmUp = { flatWindows: 3, maxSeconds: 45, minJvmSeconds: 20 };
-const WARM: WarmUp = { flatWindows: 1, maxSeconds: 15 };
+const WARM: WarmUp = { flatWindows: 2, maxSeconds: 30 };
 
 /** Runs one window. The topic is new. */
 type Work = (nodes: Nodes, topic: string, seconds: number) => Promise<Window>;
@@ -121,10 +122,10 @@ const PRODUCERS = {
   Java: (codec: string) => java('send-lines', (nodes) => ({ file: ordersFile(nodes), codec })),
 };
 
-function bulk(name: string, producer: keyof typeof PRODUCERS, codec: string, warmUp = WARM): Load {
+function bulk(name: string, producer: keyof typeof PRODUCERS, codec: string): Load {
   const send = PRODUCERS[producer](codec);
   const title = `${producer} producer, 16 KB batches, ${codec === 'none' ? 'uncompressed' : codec}`;
-  return inBothModes(name, title, 'record', warmUp, async (nodes, topic, seconds) => {
+  return inBothModes(name, title, 'record', WARM, async (nodes, topic, seconds) => {
     await prepareMemory(BULK_WINDOW_BYTES * seconds);
     return send(nodes, topic, seconds);
   });
@@ -171,14 +172,14 @@ function withWorker(calls: number) {
 }
 
 export const DURABLE_LOADS: readonly Load[] = [
-  inBothModes('durable-1', 'one synchronous sender', 'record', COLD, librdkafka(1, 0, SYNCHRONOUS)),
+  inBothModes('durable-1', 'one synchronous sender', 'record', NEW, librdkafka(1, 0, SYNCHRONOUS)),
   inBothModes('durable-8', 'eight synchronous senders', 'record', WARM, librdkafka(8, ANY_PARTITION, SYNCHRONOUS)),
   bulk('durable-bulk', 'librdkafka', 'none'),
   bulk('durable-lz4', 'librdkafka', 'lz4'),
   bulk('durable-zstd', 'librdkafka', 'zstd'),
   withoutFsync(bulk('validated-snappy', 'librdkafka', 'snappy')),
   withoutFsync(bulk('validated-gzip', 'librdkafka', 'gzip')),
-  bulk('durable-java', 'Java', 'none', { ...WARM, flatWindows: 2 }),
+  bulk('durable-java', 'Java', 'none'),
   bulk('durable-java-lz4', 'Java', 'lz4'),
   bulk('durable-java-zstd', 'Java', 'zstd'),
   queue('durable-add', 'sequential queue.add, no worker', WARM, withoutWorker),

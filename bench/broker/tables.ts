@@ -48,7 +48,9 @@ function fsyncTable(results: readonly LoadResult[]): string[] {
         const [, , ratio, spread] = comparedCells(own.windows.map(figure.of), other, figure);
         return `${ratio} (${spread})${other.warmUp?.isFlat === false ? ' \\*' : ''}`;
       });
-      const syncsMs = result.pairs.flat().flatMap(({ windows }) => windows.flatMap(({ syncMs }) => syncMs ?? []));
+      const syncsMs = [...new Set(result.pairs.flat())].flatMap(({ windows }) =>
+        windows.flatMap(({ syncMs }) => syncMs ?? []),
+      );
       return [result.load.title, ...cells, formatNumber(median(syncsMs))];
     });
   return rows.length === 0 ? [] : [table(['Workload', ...FSYNC_COLUMNS.map(([name]) => name), 'fsync (ms)'], rows)];
