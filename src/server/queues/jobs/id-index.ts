@@ -39,12 +39,15 @@ export class IdIndex {
     return this.#words[slot] === 0 ? undefined : this.#offsets[slot];
   }
 
-  set(id: IdHash, offset: Offset): void {
+  /** Returns the row that had the ID. */
+  set(id: IdHash, offset: Offset): Offset | undefined {
     const slot = this.#slotOf(id);
-    if (this.#words[slot] === 0) this.#size++;
+    const replaced = this.#words[slot] === 0 ? undefined : this.#offsets[slot];
+    if (replaced === undefined) this.#size++;
     this.#words[slot] = id[0];
     this.#offsets[slot] = offset;
     if (this.#size > this.#words.length * MAX_LOAD) this.#resize(this.#words.length * 2);
+    return replaced;
   }
 
   /** Does nothing if a newer row has the id. */

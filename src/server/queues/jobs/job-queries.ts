@@ -50,7 +50,7 @@ export class JobQueries {
       offset >= table.indexedTo && offset < end ? { ...UNINDEXED, offset } : table.row(offset);
     const first = position && rowAt(position.offset, source.highWatermark);
     if (first !== undefined && first.state <= JobState.running) return first;
-    const key = position === undefined ? id : retriedId(position.offset);
+    const key = indexKeyOf(id);
     const unindexed = unindexedIds.get(key);
     return (unindexed === undefined ? table.rowWithId(hashId(key)) : rowAt(unindexed, Infinity)) ?? first;
   }
@@ -71,7 +71,10 @@ export class JobQueries {
     return unfinished.length < ids.length ? undefined : unfinished.map(({ row }) => row.offset);
   }
 
-  /** Cancels jobs in all groups. Does nothing and returns undefined if a table has not yet indexed one of the jobs. */
+  /**
+   * Cancels every unfinished job with one of the IDs, in all groups. Does nothing and returns undefined if a table has not
+   * yet indexed one of the jobs.
+   */
   cancel(ids: readonly string[]): { count: number; waitMs: number } | undefined {
     const tables = [...this.#ledger.state.all.values()];
     if (tables.some((table) => ids.some((id) => (this.#rowIn(table, id)?.offset ?? -1) >= table.indexedTo)))
@@ -81,11 +84,15 @@ export class JobQueries {
     let waitMs = 0;
     for (const table of tables) {
       for (const id of ids) {
-        const row = this.#rowIn(table, id);
-        if (row?.state !== JobState.waiting && row?.state !== JobState.running) continue;
-        if (row.holder !== undefined) waitMs = Math.max(waitMs, row.timeMs + START_WINDOW_MS - nowMs);
-        table.cancel(row, nowMs);
-        cancelled.add(id);
+        const found = this.#rowIn(table, id);
+        if (found === undefined) continue;
+        for (const offset of [found.offset, ...table.shadowedWithId(hashId(indexKeyOf(id)))]) {
+          const row = table.row(offset);
+          if (row?.state !== JobState.waiting && row?.state !== JobState.running) continue;
+          if (row.holder !== undefined) waitMs = Math.max(waitMs, row.timeMs + START_WINDOW_MS - nowMs);
+          table.cancel(row, nowMs);
+          cancelled.add(id);
+        }
       }
     }
     return { count: cancelled.size, waitMs: Math.ceil(Math.min(waitMs, START_WINDOW_MS)) };
@@ -174,6 +181,12 @@ export class JobQueries {
     }
     return jobs;
   }
+}
+
+/** A job without a custom ID is in the ID index only after it has been retried. */
+function indexKeyOf(id: string): string {
+  const position = positionOf(id);
+  return position === undefined ? id : retriedId(position.offset);
 }
 
 async function recordOf(reader: JobReader, offset: Offset) {

@@ -1,5 +1,6 @@
 /** The in-memory job table of one group on one partition. Its `TableOwner` persists the changes. */
 import { Fifo } from '../../../common/base/collections/fifo.ts';
+import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import type { ChangeEntry, Seed, SnapshotItem } from '../../../common/protocol/state/job-state-record.ts';
@@ -65,6 +66,11 @@ export class Table implements JobTable {
   readonly #owner: TableOwner;
   readonly #rows = new JobRows();
   readonly #ids = new IdIndex(this.#rows);
+  /**
+   * The unfinished rows whose ID `#ids` maps to a newer row, oldest first. Only SluiceAddJobs rejects the ID of an
+   * unfinished job, so a redrive or a producer can repeat it.
+   */
+  readonly #shadowed = new Map<string, Set<Offset>>();
   readonly #holders = new Map<Offset, Holder>();
   readonly #counts = Object.values(JobState).map(() => 0);
   /** Both are ordered by finish time. */
@@ -110,9 +116,35 @@ export class Table implements JobTable {
     return this.#rows.seek(offset) ? this.#currentRow() : undefined;
   }
 
+  /** The newest unfinished row with the ID, or else the newest finished one. */
   rowWithId(id: IdHash): JobRow | undefined {
     const offset = this.#ids.find(id);
-    return offset === undefined ? undefined : this.row(offset);
+    const newest = offset === undefined ? undefined : this.row(offset);
+    if (this.#shadowed.size === 0 || (newest !== undefined && !isFinished(newest.state))) return newest;
+    const older = this.shadowedWithId(id).at(-1);
+    return older === undefined ? newest : this.row(older);
+  }
+
+  /** The unfinished jobs whose ID a newer job has taken. */
+  shadowedWithId(id: IdHash): Offset[] {
+    return [...(this.#shadowed.get(id.join()) ?? [])];
+  }
+
+  #indexId(id: IdHash, offset: Offset): void {
+    const replaced = this.#ids.set(id, offset);
+    if (replaced !== undefined && this.#rows.seek(replaced) && !isFinished(this.#rows.get(Column.state)))
+      getOrCreate(this.#shadowed, id.join(), () => new Set()).add(replaced);
+  }
+
+  /** Call this when the current row finishes or is removed. Returns its ID if it was shadowed. */
+  #unshadowCurrent(): IdHash | undefined {
+    if (this.#shadowed.size === 0) return undefined;
+    const rows = this.#rows;
+    const id: IdHash = [rows.get(Column.id0), rows.get(Column.id1), rows.get(Column.id2)];
+    const offsets = this.#shadowed.get(id.join());
+    if (!offsets?.delete(rows.offset)) return undefined;
+    if (offsets.size === 0) this.#shadowed.delete(id.join());
+    return id;
   }
 
   *rows(from: Offset): Generator<JobRow> {
@@ -224,7 +256,7 @@ export class Table implements JobTable {
       rows.set(Column.id0, hash[0]);
       rows.set(Column.id1, hash[1]);
       rows.set(Column.id2, hash[2]);
-      this.#ids.set(hash, offset);
+      this.#indexId(hash, offset);
     }
     this.listener?.onAdded(this.row(offset)!);
   }
@@ -269,7 +301,11 @@ export class Table implements JobTable {
     rows.set(Column.timeMs, timeMs);
     if (state === JobState.running && holder !== undefined) this.#holders.set(offset, holder);
     else if (before === JobState.running) this.#holders.delete(offset);
-    if (isFinished(state)) this.#finished.push(offset);
+    if (!isFinished(state)) return true;
+    this.#finished.push(offset);
+    const id = this.#unshadowCurrent();
+    // The job's outcome must be found even if the newer row was evicted.
+    if (id !== undefined && (this.#ids.find(id) ?? -1) < offset) this.#ids.set(id, offset);
     return true;
   }
 
@@ -292,6 +328,7 @@ export class Table implements JobTable {
     const rows = this.#rows;
     this.#counts[rows.get(Column.state)]!--;
     if (rows.get(Column.id0) !== 0) this.#ids.delete(rows.get(Column.id0), rows.offset);
+    this.#unshadowCurrent();
     rows.remove();
     this.#hasRemoved = true;
   }
@@ -380,7 +417,7 @@ export class Table implements JobTable {
       }
       this.#counts[rows.get(Column.state)]!++;
       const first = rows.get(Column.id0);
-      if (first !== 0) this.#ids.set([first, rows.get(Column.id1), rows.get(Column.id2)], offset);
+      if (first !== 0) this.#indexId([first, rows.get(Column.id1), rows.get(Column.id2)], offset);
     }
   }
 
