@@ -91,7 +91,8 @@ export function describeSearch(search: Partial<SearchParameters>, ignoresCase = 
   return [
     key && `the key ${keyMatch === 'exact' ? 'is exactly' : 'contains'} ${quoted(key)}`,
     value && `the value contains ${quoted(value)}`,
-    header && `a header has ${quoted(name)} in its name${content ? ` and "${content}" in its value` : ''}`,
+    header &&
+      `a header has ${name ? `${quoted(name)} as its whole name` : 'any name'}${content === undefined ? '' : ` and only "${content}" in its value`}`,
     text && `the key, the value or a header contains ${quoted(text)}`,
     filter && `the condition ${filter} is true`,
   ].filter((phrase): phrase is string => Boolean(phrase));

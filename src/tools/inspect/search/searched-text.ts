@@ -70,9 +70,11 @@ export class SearchedText {
     return field.includes(this.#dumped) && !isText(field);
   }
 
+  /** Whether the text is the whole key or header, as stored or as displayed. */
   equals(field: Buffer | string | null | undefined): boolean {
     if (field === null || field === undefined) return false;
-    return matchesWithEscapes(field.toString(), (form) => this.#folded(form) === this.#text);
+    if (typeof field !== 'string' && this.#dumped?.equals(field) && !isText(field)) return true;
+    return matchesWithEscapes(field.toString(), (form) => this.#forms.some(({ text }) => this.#folded(form) === text));
   }
 
   readonly #isInForm = (form: string): boolean => {

@@ -8,7 +8,7 @@ export interface SearchTexts {
   readonly text?: string | null;
   readonly key?: string | null;
   readonly value?: string | null;
-  /** `name` or `name=text`. */
+  /** `name` or `name=value`, which must equal the header's. An empty name matches any header. */
   readonly header?: string | null;
   /** Whether the key must equal the text. Otherwise it must contain it. */
   readonly isKeyExact?: boolean;
@@ -46,8 +46,9 @@ export function compileTextFilter({ text, key, value, header, isKeyExact, ignore
   if (value) filters.push(inPart('value', searched(value)));
   if (header) {
     const [name, content] = splitHeaderTerm(header).map(searched);
+    const isAnyName = header.startsWith('=');
     filters.push(({ headers }) =>
-      headers.some((each) => name!.isIn(Buffer.from(each.key)) && (content?.isIn(each.value) ?? true)),
+      headers.some((each) => (isAnyName || name!.equals(each.key)) && (content?.equals(each.value) ?? true)),
     );
   }
   return (record, json) => filters.every((filter) => filter(record, json));

@@ -21,7 +21,7 @@ const batches = fc.array(
   { minLength: 1, maxLength: 5 },
 );
 
-test('a filter finds the records in the requested offset range whose fields contain the search strings', () => {
+test('a filter finds the records in the requested offset range whose fields match the search strings', () => {
   fc.assert(
     fc.property(batches, text, text, text, fc.option(text), fc.nat(4), (logs, key, value, name, header, from) => {
       let baseOffset = 0;
@@ -59,7 +59,9 @@ function matches(record: NewRecord, { key, value, name, header }: Texts): boolea
     (key === '' || contains(record.key, key)) &&
     (value === '' || contains(record.value, value)) &&
     ((name === '' && header === null) ||
-      record.headers!.some((each) => each.key.includes(name) && (header === null || contains(each.value, header))))
+      record.headers!.some(
+        (each) => (name === '' || each.key === name) && (header === null || each.value?.toString() === header),
+      ))
   );
 }
 
@@ -80,7 +82,31 @@ test('a filter can ignore case, including for non-ASCII text, and can match the 
   assert.deepEqual(find({ key: 'user-1', ignoresCase: true }), [0, 1, 2]);
   assert.deepEqual(find({ key: 'User-1', isKeyExact: true, ignoresCase: true }), [0, 2]);
   assert.deepEqual(find({ value: 'äRG', ignoresCase: true }), [3]);
-  assert.deepEqual(find({ header: 'trace=οδος', ignoresCase: true }), [4]);
+  assert.deepEqual(find({ header: 'trace=οδος α', ignoresCase: true }), [4]);
+});
+
+test('a header term matches the whole name and the whole value', () => {
+  const headers = [
+    ['trace', '7'],
+    ['trace', 'abc-17'],
+    ['traceparent', '7'],
+    ['trace', ''],
+    ['trace', '\0\xff'],
+  ];
+  const records = headers.map(([key, value]) => {
+    return { key: null, value: null, timestamp: 1, headers: [{ key: key!, value: Buffer.from(value!, 'latin1') }] };
+  });
+  const source = { topic: 't', partition: 0, bytes: buildBatch({ baseOffset: 0, records }), highWatermark: 5 };
+  const [batch] = splitFetch(
+    { ...source, aborted: [], checkCrcs: true, maxUncompressedBytes: undefined },
+    { from: 0, before: 5 },
+  ).batches;
+  const cases = { 'trace=7': [0], trace: [0, 1, 3, 4], 'trace=': [3], '=7': [0, 2], 'trace=00 ff': [4], race: [] };
+  for (const [header, expected] of Object.entries(cases)) {
+    const inBatch = Array.from(new RecordFilter({ header }).matches(batch!), ({ offset }) => offset);
+    const oneByOne = records.flatMap((each, offset) => (compileTextFilter({ header })(each, {}) ? [offset] : []));
+    assert.deepEqual([inBatch, oneByOne], [expected, expected], header);
+  }
 });
 
 test('text is found in the key or value even if JSON escapes its characters', () => {

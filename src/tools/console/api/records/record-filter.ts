@@ -53,16 +53,16 @@ export class RecordFilter {
 
   /** The fields of a batch must be examined in their order, see `BytesSearch`. */
   #contains(text: string): FieldTest {
-    if (text === '') return (_bytes, _at, length) => length >= 0;
     const wanted = new SearchedText(text, this.#ignoresCase);
     const hasClue = this.#hasClue(wanted);
     return (bytes, at, length) => hasClue(bytes, at, length) && wanted.isInRange(bytes, at, at + length);
   }
 
   #equals(text: string): FieldTest {
+    if (text === '') return (_bytes, _at, length) => length === 0;
     const wanted = new SearchedText(text, this.#ignoresCase);
     const hasClue = this.#hasClue(wanted);
-    return (bytes, at, length) => hasClue(bytes, at, length) && wanted.equals(bytes.toString('utf8', at, at + length));
+    return (bytes, at, length) => hasClue(bytes, at, length) && wanted.equals(bytes.subarray(at, at + length));
   }
 
   #hasClue({ clues }: SearchedText): FieldTest {
@@ -78,8 +78,8 @@ export class RecordFilter {
 
   #addHeader(header: string): void {
     const [name, value] = splitHeaderTerm(header);
-    const isName = this.#contains(name);
-    const isValue = value === undefined ? () => true : this.#contains(value);
+    const isName = name === '' ? () => true : this.#equals(name);
+    const isValue = value === undefined ? () => true : this.#equals(value);
     this.#headerConditions.push((record) => {
       let isFound = false;
       record.forEachHeader((keyAt, keyLength, valueAt, valueLength) => {

@@ -115,7 +115,7 @@ const EXAMPLES = [
   ['red lamp', 'anywhere in the record'],
   ['key:ann  value:lamp', 'in the key or the value'],
   ['key=ann-7', 'the whole key'],
-  ['header:trace=7', 'in a header'],
+  ['header:trace=7', 'exactly this header'],
   ['value.total > 20', 'a condition on fields'],
 ] as const;
 
