@@ -35,6 +35,8 @@ export interface RecordSearch<T> extends MatchOptions<T> {
   readonly limit: number;
   /** Continues with new records until the signal fires. */
   readonly isLive: boolean;
+  /** A live view also follows the partitions that are added to the topic. */
+  readonly isWholeTopic?: boolean;
   /** How long to wait for a broker that cannot reach tiered storage. */
   readonly tierTimeoutMs: number;
   readonly signal: AbortSignal;
@@ -62,6 +64,8 @@ const BUFFERS_PER_WINDOW = 8;
 const ASSUMED_RECORD_BYTES = 64 * 1024;
 const PROGRESS_INTERVAL_MS = 250;
 const LIVE_INTERVAL_MS = 500;
+/** A new partition is read from its start, so finding it a little later misses nothing. */
+const POLLS_PER_METADATA = 6;
 /** The maximum number of records per partition that an unfiltered live view returns per poll. */
 const MAX_LIVE_RECORDS = 100;
 /**
@@ -83,7 +87,7 @@ export async function* searchRecords<T>(wanted: RecordSearch<T>): AsyncGenerator
   }
   const search = { ...wanted, partitions: results.map(({ partition }) => partition) };
   await using reader = new RangeReader(search);
-  yield* new SearchRun(search, reader, await openScans(search)).events();
+  yield* new SearchRun(search, reader, await openScans(search)).events(partitions.length);
 }
 
 interface ScannedBatch<T> {
@@ -117,12 +121,13 @@ class SearchRun<T> {
     this.#nextProgressMs = search.clock.monotonicMs() + PROGRESS_INTERVAL_MS;
   }
 
-  async *events(): AsyncGenerator<SearchEvent<T>, void, void> {
+  /** `wantedPartitions` includes the unavailable ones, which have no scan. */
+  async *events(wantedPartitions: number): AsyncGenerator<SearchEvent<T>, void, void> {
     const { start, limit, isLive } = this.#search;
     const isSorted = start.base.at === 'newest' || (this.#takesAll && limit <= MAX_SORTED_RECORDS);
     if (!isLive || this.#takesAll) yield* isSorted ? this.#readPages() : this.#readForward();
     yield this.#progress();
-    if (isLive) yield* this.#follow();
+    if (isLive) yield* this.#follow(wantedPartitions);
     else yield { type: 'end', next: this.#nextPage() };
   }
 
@@ -184,11 +189,17 @@ class SearchRun<T> {
     for (const scan of this.#scans) scan.position = scan.end;
   }
 
-  async *#follow(): AsyncGenerator<SearchEvent<T>, void, void> {
-    const { cluster, topic, clock, signal } = this.#search;
+  async *#follow(firstNewPartition: number): AsyncGenerator<SearchEvent<T>, void, void> {
+    const { cluster, topic, clock, signal, isWholeTopic } = this.#search;
     const positions = new Map(this.#scans.map(({ partition, end }) => [partition, end]));
-    for (;;) {
+    for (let polls = 1; ; polls++) {
       await sleep(clock, LIVE_INTERVAL_MS, { signals: [signal] });
+      if (isWholeTopic && polls % POLLS_PER_METADATA === 0) {
+        await cluster.retrying(signal, () => cluster.fetchMetadata([topic]));
+        const { partitions } = await cluster.topic(topic, { signal });
+        for (const { partition, leader } of partitions.slice(firstNewPartition))
+          if (leader >= 0 && !positions.has(partition)) positions.set(partition, 0);
+      }
       const requests = [...positions.keys()].map((partition) => ({ topic, partition, at: 'latest' as const }));
       const ranges: OffsetRange[] = [];
       for (const { partition, offset: end } of await listOffsets(cluster, requests, { signal })) {

@@ -64,7 +64,10 @@ async function browseRecords(request: ApiRequest): Promise<Download> {
   const search = await searchOf(request, { limit, isLive, from, maxChars: maxBytes }, (record, transaction, decoded) =>
     browsedRecord(record, transaction, maxBytes, decoded),
   );
-  return new Download('application/x-ndjson; charset=utf-8', eventLines(search));
+  return new Download(
+    'application/x-ndjson; charset=utf-8',
+    eventLines({ ...search, isWholeTopic: !query.get('partition') }),
+  );
 }
 
 /** One line per event. An error after the first line cannot change the status of the response, so it is an event too. */
