@@ -16,9 +16,14 @@ test('permissions can be derived back from their ACLs', () => {
     permissions({ produceTo: ['a', 'b.*'], consumeFrom: ['c'], inGroup: ['my group'], workOn: ['emails'] }),
     permissions({ consumeFrom: ['*'], inGroup: ['*'] }),
     permissions({ consumeFrom: ['orders', 'payments'], inGroup: ['orders'] }),
+    permissions({ consumeFrom: ['orders'], inGroup: ['orders'] }),
+    permissions({ consumeFrom: ['orders'], workOn: ['emails'] }),
     permissions({ workOn: ['jobs.*'] }),
   ]) {
-    assert.deepEqual(permissionsOfAcls(aclsOfPermissions('User:ann', each)), { permissions: each, others: [] });
+    assert.deepEqual(permissionsOfAcls(aclsOfPermissions('User:ann', each), ['emails', 'jobs.pdf']), {
+      permissions: each,
+      others: [],
+    });
   }
 });
 
@@ -34,7 +39,7 @@ test('ACLs that do not exactly match a permission are listed as other ACLs', () 
     { resourceName: 'a,b' },
     { resourceName: 'a ' },
   ].map((change) => ({ ...acl!, ...change }));
-  assert.deepEqual(permissionsOfAcls(others), { permissions: NO_PERMISSIONS, others });
+  assert.deepEqual(permissionsOfAcls(others, []), { permissions: NO_PERMISSIONS, others });
 });
 
 test('revoking a permission keeps the ACLs that another permission still needs', () => {

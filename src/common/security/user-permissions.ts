@@ -63,10 +63,12 @@ export function aclsOfPermissions(principal: string, permissions: Partial<UserPe
 
 /**
  * Derives the permissions from one principal's ACLs. `others` are the ACLs that match no permission, such as DENY or
- * host-specific ACLs.
+ * host-specific ACLs. A consumer whose group is named after its topic has the same ACLs as a worker, so only the
+ * cluster's `queueNames` tell them apart.
  */
 export function permissionsOfAcls<Acl extends AnyAcl>(
   acls: readonly Acl[],
+  queueNames: readonly string[],
 ): { permissions: UserPermissions; others: Acl[] } {
   const namesOf = (permission: UserPermission): string[] =>
     acls
@@ -75,10 +77,9 @@ export function permissionsOfAcls<Acl extends AnyAcl>(
       .sort();
   const [topics, groups] = [namesOf('consumeFrom'), namesOf('inGroup')];
   const groupSet = new Set(groups);
-  const pairs = new Set(topics.filter((name) => name !== '*' && groupSet.has(name)));
-  // A consumer whose group is named after one of its topics has the same ACLs as a worker. If its other topics would be
-  // left without a group, treat it as a consumer.
-  const queues = pairs.size === groups.length && pairs.size < topics.length ? new Set<string>() : pairs;
+  const isQueue = (name: string): boolean =>
+    name.endsWith('*') ? queueNames.some((queue) => queue.startsWith(name.slice(0, -1))) : queueNames.includes(name);
+  const queues = new Set(topics.filter((name) => name !== '*' && groupSet.has(name) && isQueue(name)));
   return {
     permissions: {
       produceTo: namesOf('produceTo'),

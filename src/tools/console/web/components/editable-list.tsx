@@ -1,4 +1,4 @@
-import type { ComponentChildren, ComponentType } from 'preact';
+import { type ComponentChildren, type ComponentType, toChildArray } from 'preact';
 import { useState } from 'preact/hooks';
 import { location } from '../browser/location.ts';
 import { useResource } from '../browser/resource.ts';
@@ -93,8 +93,19 @@ function columnsOf<Row>({ first, others, noun, onOpen }: RowsProps<Row>): Column
   ];
 }
 
+/** The text and tooltips of rendered cells, so that the filter matches what the user sees. */
+function textOf(cells: ComponentChildren): string {
+  return toChildArray(cells)
+    .map((cell) => {
+      if (typeof cell !== 'object') return cell;
+      const { children, title = '' } = cell.props as { children?: ComponentChildren; title?: string };
+      return `${textOf(children)} ${title}`;
+    })
+    .join(' ');
+}
+
 function LoadedRows<Row extends object>(props: RowsProps<Row>) {
-  const { title, feature, noun, purpose, rowKey } = props;
+  const { title, feature, noun, purpose, first, others, rowKey } = props;
   const all = useResource<Row[]>(`/api/${feature}`);
   const { filter = '' } = location.value.query;
   return (
@@ -107,7 +118,8 @@ function LoadedRows<Row extends object>(props: RowsProps<Row>) {
             </Empty>
           );
         }
-        const shown = rows.filter((row) => filter === '' || matchesFilter(Object.values(row).join(' '), filter));
+        const cellsOf = (row: Row) => [visibleLine(first.text(row)), ...others.map(({ render }) => render(row))];
+        const shown = rows.filter((row) => filter === '' || matchesFilter(textOf(cellsOf(row)), filter));
         return (
           <>
             <FilterBar label="Filter" noun={noun} shown={shown.length} total={rows.length} />

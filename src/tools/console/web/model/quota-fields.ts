@@ -1,6 +1,6 @@
 /** Which quotas exist, and their text in the console. */
 import type { Quota, QuotaEntity } from '../../api/api-types.ts';
-import { formatByteRate, formatCount, formatRate } from './format.ts';
+import { formatByteRate } from './format.ts';
 
 /** The default entity, which applies to everyone without a specific quota. */
 export const DEFAULT = '<default>';
@@ -15,6 +15,8 @@ export const QUOTAS: Readonly<Record<string, string>> = {
 /** The only quota that applies to IP addresses. */
 export const IP_QUOTA = 'connection_creation_rate';
 
+/** A limit is a setting, so it is not rounded like a measurement. */
+const EXACT = new Intl.NumberFormat('en', { maximumSignificantDigits: 15 });
 const LABELS = { user: 'user', clientId: 'client id', ip: 'IP address' } as const;
 
 /** Describes a quota's entity, such as `user alice, all other client ids`. */
@@ -31,5 +33,5 @@ export function entityText(entity: QuotaEntity): string {
 
 export function quotaValueText({ quota, value }: Pick<Quota, 'quota' | 'value'>): string {
   if (quota.endsWith('_byte_rate')) return formatByteRate(value);
-  return quota === 'request_percentage' ? `${formatCount(value)} %` : formatRate(value);
+  return `${EXACT.format(value)}${quota === 'request_percentage' ? ' %' : '/s'}`;
 }

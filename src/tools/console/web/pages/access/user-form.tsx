@@ -23,6 +23,7 @@ import { Name } from '../../components/text.tsx';
 import { ruleText } from '../../model/acl-fields.ts';
 import { plural } from '../../model/format.ts';
 import { fieldFault, namesIn } from '../../model/permission-fields.ts';
+import { useQueueNames } from './queue-names.ts';
 
 const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'];
 const RANDOM_PASSWORD_BYTES = 16;
@@ -178,11 +179,14 @@ function PasswordDialog({ user, onClose }: { user: SaveUserRequest; onClose: () 
 function usePermissionsForm(name: string) {
   const { data, error } = useResource<Acl[]>(hasFeature('acls') ? '/api/acls' : undefined);
   const [edits, setEdits] = useState<Partial<Record<UserPermission, string>>>({});
-  const acls = useRef(data);
-  if (acls.current === undefined || Object.keys(edits).length === 0) acls.current = data;
+  const queueNames = useQueueNames();
+  const [acls, queues] = [useRef(data), useRef(queueNames)];
+  if (acls.current === undefined || Object.keys(edits).length === 0)
+    [acls.current, queues.current] = [data, queueNames];
   // Even a new user can have ACLs, left over from a deleted user with the same name.
   const { permissions: before, others } = permissionsOfAcls(
     acls.current?.filter((acl) => acl.principal === `User:${name}`) ?? [],
+    queues.current,
   );
   const textOf = (permission: UserPermission): string =>
     edits[permission] ?? (permission === 'inGroup' && suggestsGroup() ? name : before[permission].join(', '));

@@ -11,6 +11,7 @@ import { type Column, fieldColumn, numberColumn } from '../../components/table.t
 import { Name } from '../../components/text.tsx';
 import { formatCount, plural } from '../../model/format.ts';
 import { permissionLines } from '../../model/permission-fields.ts';
+import { useQueueNames } from './queue-names.ts';
 import { UserForm } from './user-form.tsx';
 
 const COLUMNS: readonly Column<User>[] = [
@@ -18,7 +19,7 @@ const COLUMNS: readonly Column<User>[] = [
   numberColumn('iterations', 'Iterations', { width: '8rem', from: 'desktop' }, formatCount),
 ];
 
-function permissionsColumn(acls: readonly Acl[]): Column<User> {
+function permissionsColumn(acls: readonly Acl[], queueNames: readonly string[]): Column<User> {
   const byPrincipal = new Map<string, Acl[]>();
   for (const acl of acls) {
     if (!byPrincipal.has(acl.principal)) byPrincipal.set(acl.principal, []);
@@ -26,7 +27,7 @@ function permissionsColumn(acls: readonly Acl[]): Column<User> {
   }
   const render = ({ name, isSuperUser }: User) => {
     if (isSuperUser) return 'everything, as a super user';
-    const { permissions, others } = permissionsOfAcls(byPrincipal.get(`User:${name}`) ?? []);
+    const { permissions, others } = permissionsOfAcls(byPrincipal.get(`User:${name}`) ?? [], queueNames);
     const lines = permissionLines(permissions, others.length);
     if (lines.length === 0)
       return <span class="quiet">no ACLs{isSuperUser === null && ', but may be a super user'}</span>;
@@ -41,7 +42,11 @@ function permissionsColumn(acls: readonly Acl[]): Column<User> {
 
 export function UsersPage() {
   const acls = useResource<Acl[]>(hasFeature('acls') ? '/api/acls' : undefined).data;
-  const columns = useMemo(() => (acls === undefined ? COLUMNS : [permissionsColumn(acls), ...COLUMNS]), [acls]);
+  const queueNames = useQueueNames();
+  const columns = useMemo(
+    () => (acls === undefined ? COLUMNS : [permissionsColumn(acls, queueNames), ...COLUMNS]),
+    [acls, queueNames],
+  );
   return (
     <EditableList<User>
       title="Users"
