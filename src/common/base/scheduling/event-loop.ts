@@ -19,6 +19,11 @@ export function eventLoopLoad(): () => number {
   };
 }
 
+/** The total time in which the event loop was not waiting for events. */
+export function eventLoopActiveMs(): number {
+  return performance.eventLoopUtilization().active;
+}
+
 /** Runtime statistics on how this thread spends its time. */
 export interface LoopProbe {
   /** The total time spent waiting for events. */

@@ -16,6 +16,7 @@ import { readJson } from '../../../server/http/validation.ts';
 import type { ErrorResponse, OidcLoginResponse, Session } from './api-types.ts';
 import type { ConsoleConnection } from './console-connection.ts';
 import { planRoutesOf, withPreviewCheck } from './plan-routes.ts';
+import { ResponseTiming } from './response-timing.ts';
 import type { Route } from './route.ts';
 import type { SchemaProcesses } from './schemas/schema-processes.ts';
 import type { SchemaSources } from './schemas/user-schemas.ts';
@@ -145,6 +146,7 @@ export class ApiServer {
     const closed = new AbortController();
     response.once('close', () => closed.abort());
     const body = isChange && route.body !== 'stream' ? await readJson(stream, clock) : undefined;
+    const timing = new ResponseTiming(clock);
     const request = {
       params,
       query,
@@ -152,7 +154,8 @@ export class ApiServer {
       stream,
       cluster,
       admin,
-      snapshots,
+      snapshots: timing.watch(snapshots),
+      noteReadAt: timing.noteReadAt,
       schemas,
       clock,
       logger,
@@ -161,6 +164,7 @@ export class ApiServer {
     return connection
       .guarded(() => route.handle(request))
       .finally(() => {
+        response.setHeader('server-timing', timing.header);
         if (isChange && route.plan !== 'changes nothing') snapshots.changed();
       });
   }

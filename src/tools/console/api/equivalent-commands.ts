@@ -98,6 +98,10 @@ export class EquivalentCommands {
     return this.#command('produce', [topic, file], format === 'jsonl' ? json : []);
   }
 
+  drainBroker(id: number): string {
+    return this.#command('cluster drain', String(id), ['--execute', '--watch']);
+  }
+
   describeMirror(name: string): string {
     return this.#command('mirrors describe', name);
   }

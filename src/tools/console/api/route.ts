@@ -27,7 +27,9 @@ export interface ApiRequest {
   readonly cluster: Cluster;
   readonly admin: Admin;
   /** Cached cluster state for list views. It may be a few seconds old. */
-  readonly snapshots: Snapshots;
+  readonly snapshots: Pick<Snapshots, 'read' | 'readComplete' | 'prepare' | 'isCurrent'>;
+  /** A handler with a cache of its own reports when the data was read, so that the page can show its age. */
+  readonly noteReadAt?: (monotonicMs: number) => void;
   /** The schema registry, accessed as the same user, and the local schema files. */
   readonly schemas: UserSchemas;
   /** Fires when the browser closes the request. */

@@ -53,7 +53,7 @@ export interface ClusterSnapshot {
   readonly stuckGroups: ReadonlySet<string>;
   /** Undefined if the broker did not respond, or if the user may not describe the cluster. */
   readonly disks: ReadonlyMap<BrokerId, readonly Outcome<LogDirectory>[]>;
-  /** Monotonic time. */
+  /** When the offsets, sizes and groups were read, in monotonic time. The brokers and topics can be newer. */
   readonly readAtMs: number;
 }
 

@@ -59,7 +59,7 @@ export class SnapshotReader {
       mayLackGroups: previous?.mayLackGroups,
       stuckGroups: previous?.stuckGroups ?? new Set(),
       disks: previous?.disks ?? new Map(),
-      readAtMs: this.#cluster.dependencies.clock.monotonicMs(),
+      readAtMs: previous?.readAtMs ?? this.#cluster.dependencies.clock.monotonicMs(),
     };
   }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { SimulatedClock } from '../../../../common/base/simulated-clock.test-support.ts';
+import { ResponseTiming } from '../response-timing.ts';
 import type { ClusterSnapshot, TopicState } from './cluster-snapshot.ts';
 import { Snapshots } from './snapshots.ts';
 
@@ -78,6 +79,33 @@ describe('snapshots', () => {
     await snapshots.readComplete();
     await pass(clock, 20_000);
     assert.ok(reader.completed >= 5, `${reader.completed} snapshots in 20 seconds`);
+    snapshots.close();
+  });
+
+  it('are not current while the first refresh after a pause is running', async () => {
+    const clock = new SimulatedClock();
+    const reader = new Reader();
+    const snapshots = new Snapshots(reader, clock);
+    await snapshots.readComplete();
+    await pass(clock, 40_000);
+    const old = reader.completed;
+    const refreshing = snapshots.read();
+    assert.equal(snapshots.isCurrent, false);
+    assert.equal((await snapshots.readComplete()).readAtMs, old + 1);
+    await refreshing;
+    snapshots.close();
+  });
+
+  it('are served at once, with their age, while a background refresh hangs', async () => {
+    const clock = new SimulatedClock();
+    const reader = new Reader();
+    const snapshots = new Snapshots(reader, clock);
+    const { readAtMs } = await snapshots.readComplete();
+    reader.isStuck = true;
+    await pass(clock, 20_000);
+    const timing = new ResponseTiming(clock);
+    await timing.watch(snapshots).readComplete();
+    assert.equal(timing.header, `work;dur=0, age;dur=${Math.round(clock.monotonicMs() - readAtMs)}`);
     snapshots.close();
   });
 

@@ -4,15 +4,16 @@
  */
 import type { Clock, Timer } from '../../../../common/base/clock.ts';
 import { Sleeper } from '../../../../common/base/scheduling/waiting.ts';
+import { measureWork } from '../work-time.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 
 const MIN_INTERVAL_MS = 4000;
 /** The second snapshot comes sooner, because rates need two. */
 const FIRST_INTERVAL_MS = 1000;
-/** The refresh interval scales with the time a snapshot takes, which limits refreshing to about 1% of a core. */
+/** The refresh interval scales with the work that a snapshot takes, which limits refreshing to about 1% of a core. */
 const INTERVAL_PER_MS = 100;
-/** Any time beyond this per partition or group is attributed to the network or a busy machine, not to CPU work. */
+/** Any time beyond this per partition or group is attributed to other work on a busy machine. */
 const MAX_WORK_MS_PER_ITEM = 0.25;
 const MAX_INTERVAL_MS = 60_000;
 /** Older snapshots are not reused, so lags and sizes are unknown until they are read again. */
@@ -43,6 +44,8 @@ export class Snapshots {
   #listed: Promise<Listed | undefined> = Promise.resolve(undefined);
   #refreshing: Promise<void> | undefined;
   #timer: Timer | undefined;
+  /** False once the background refreshes have stopped or failed, and until the next refresh is complete. */
+  #isKeptFresh = false;
   #usedAtMs = 0;
   /** Lets `readComplete` cut short the delay before the details are read. */
   readonly #sleeper = new Sleeper();
@@ -79,8 +82,7 @@ export class Snapshots {
 
   /** Whether `readComplete` resolves at once. */
   get isCurrent(): boolean {
-    const isRefreshed = this.#timer !== undefined || this.#refreshing !== undefined;
-    return this.#complete !== undefined && isRefreshed && this.#included === this.#changes;
+    return this.#isKeptFresh && this.#included === this.#changes;
   }
 
   /**
@@ -97,7 +99,7 @@ export class Snapshots {
     this.#usedAtMs = this.#clock.monotonicMs();
     if (this.isCurrent) return this.#complete!;
     const changes = this.#changes;
-    while (!this.#isClosed && (this.#included < changes || this.#timer === undefined)) {
+    while (!this.#isClosed && (this.#included < changes || !this.#isKeptFresh)) {
       const refreshing = this.#refresh();
       if (!waits && !(await this.#withinLimit(refreshing))) {
         const listed = await this.#listed;
@@ -131,6 +133,7 @@ export class Snapshots {
   /** Joins a refresh that is in progress. Rejects if the cluster does not respond. */
   #refresh(): Promise<void> {
     this.#refreshing ??= this.#readSnapshot().finally(() => {
+      this.#isKeptFresh = this.#timer !== undefined;
       this.#refreshing = undefined;
     });
     return this.#refreshing;
@@ -140,6 +143,7 @@ export class Snapshots {
     this.#timer?.cancel();
     this.#timer = undefined;
     const startedMs = this.#clock.monotonicMs();
+    const workSoFarMs = measureWork(this.#clock);
     const changes = this.#changes;
     const isOld = this.#complete !== undefined && startedMs - this.#complete.readAtMs > MAX_REUSED_AGE_MS;
     const previous = isOld ? undefined : this.#complete;
@@ -154,7 +158,7 @@ export class Snapshots {
     this.#complete = await this.#reader.readDetails(listed, { previous, isChanged: changes > this.#included });
     this.#included = changes;
     // Waiting for a broker costs no CPU, and during an outage the pages must stay current.
-    const tookMs = listed.silent.size > 0 ? 0 : this.#clock.monotonicMs() - startedMs;
+    const tookMs = listed.silent.size > 0 ? 0 : workSoFarMs();
     const workMs = Math.min(tookMs, countItems(this.#complete) * MAX_WORK_MS_PER_ITEM);
     const intervalMs = previous === undefined ? FIRST_INTERVAL_MS : Math.max(MIN_INTERVAL_MS, workMs * INTERVAL_PER_MS);
     this.#schedule(Math.min(MAX_INTERVAL_MS, intervalMs));
@@ -164,9 +168,9 @@ export class Snapshots {
     if (this.#isClosed) return;
     const next = (): void => {
       this.#timer = undefined;
-      if (this.#clock.monotonicMs() - this.#usedAtMs > IDLE_AFTER_MS) return;
+      this.#isKeptFresh = this.#clock.monotonicMs() - this.#usedAtMs <= IDLE_AFTER_MS;
       // The next request reports the failure.
-      this.#refresh().catch(() => undefined);
+      if (this.#isKeptFresh) this.#refresh().catch(() => undefined);
     };
     this.#timer = this.#clock.after(intervalMs, next, { keepsProcessAlive: false });
   }

@@ -37,7 +37,10 @@ async function readProblems(request: ApiRequest): Promise<readonly Problem[]> {
   const healthKey = await withTimeout(clock, cluster.patienceMs, reading, () => '');
   const atMs = clock.monotonicMs();
   const known = checked.get(cluster);
-  if (known?.healthKey === healthKey && atMs - known.atMs < MAX_AGE_MS) return known.problems;
+  if (known?.healthKey === healthKey && atMs - known.atMs < MAX_AGE_MS) {
+    request.noteReadAt?.(known.atMs);
+    return known.problems;
+  }
   const problems = findProblems(cluster);
   checked.set(cluster, { atMs, healthKey, problems });
   problems.catch(() => checked.delete(cluster));

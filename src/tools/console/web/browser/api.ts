@@ -23,6 +23,8 @@ export interface RequestOptions {
   /** Serialized as JSON, unless it is a file, which is sent unchanged. */
   readonly body?: unknown;
   readonly signal?: AbortSignal;
+  /** Also called for an error response. */
+  readonly onHeaders?: (headers: Headers) => void;
 }
 
 /** Rejects with ApiError. Build the URL with `buildUrl`, which encodes names. */
@@ -33,7 +35,10 @@ export async function request<T>(url: string, options: RequestOptions = {}): Pro
 }
 
 /** Like `request`, but for streaming responses. */
-export async function open(url: string, { method = 'GET', body, signal }: RequestOptions = {}): Promise<Response> {
+export async function open(
+  url: string,
+  { method = 'GET', body, signal, onHeaders }: RequestOptions = {},
+): Promise<Response> {
   const isFile = body instanceof Blob;
   let response: Response;
   try {
@@ -47,6 +52,7 @@ export async function open(url: string, { method = 'GET', body, signal }: Reques
     if (signal?.aborted) throw error;
     throw new ApiError(0, 'NOT_REACHABLE', 'The console is not responding.', 'Check that its process is running.');
   }
+  onHeaders?.(response.headers);
   if (!response.ok) throw await errorOf(response);
   return response;
 }

@@ -8,22 +8,24 @@ export interface Resource<T> {
   readonly error: ApiError | undefined;
   /** When the data arrived. */
   readonly loadedAt: number | undefined;
+  /** When the data was read from the cluster. Undefined for data that is loaded only once, and so is never outdated. */
+  readonly readAt: number | undefined;
   readonly reload: () => Promise<void>;
 }
 
 type State = Omit<Resource<unknown>, 'reload'>;
 
-const NOT_LOADED: State = { data: undefined, error: undefined, loadedAt: undefined };
+const NOT_LOADED: State = { data: undefined, error: undefined, loadedAt: undefined, readAt: undefined };
 
 /** Data of previously visited views is cached, so that navigating back shows them immediately. */
 const MAX_ENTRIES = 40;
 const DEFAULT_REFRESH_MS = 5000;
 /**
- * Slow requests are expensive for the brokers, so the refresh interval grows to this multiple of the request's
- * duration.
+ * The refresh interval of an expensive view grows to this multiple of the work that the server reports. A request's
+ * duration would also count network latency, which costs the brokers nothing.
  */
 const INTERVAL_FACTOR = 100;
-/** For data that the server has cached, where request time is mostly network latency. */
+/** For data that the server has cached. */
 export const LIVE_REFRESH_MS = 1500;
 const LIVE_INTERVAL_FACTOR = 10;
 const MAX_REFRESH_MS = 60_000;
@@ -37,8 +39,8 @@ class Entry {
   #loading: Promise<void> | undefined;
   #isRepeating = false;
   #isPreloaded = false;
-  /** The durations of the last two requests, so that a single slow one, such as the first, does not delay refreshes. */
-  #requestMs: readonly [number, number] = [0, 0];
+  /** The work of the last two requests, so that a single slow one, such as the first, does not delay refreshes. */
+  #workMs: readonly [number, number] = [0, 0];
 
   constructor(url: string) {
     this.#url = url;
@@ -79,13 +81,18 @@ class Entry {
     clearTimeout(this.#timer);
     do {
       this.#isRepeating = false;
-      const startedAt = performance.now();
+      let timing = '';
+      const onHeaders = (headers: Headers): void => {
+        timing = headers.get('server-timing') ?? '';
+      };
       try {
-        this.state.value = { data: await request(this.#url), error: undefined, loadedAt: Date.now() };
+        const data = await request(this.#url, { onHeaders });
+        const loadedAt = Date.now();
+        this.state.value = { data, error: undefined, loadedAt, readAt: loadedAt - durationIn(timing, 'age') };
       } catch (error) {
         this.state.value = { ...this.state.peek(), error: asApiError(error) };
       }
-      this.#requestMs = [this.#requestMs[1], performance.now() - startedAt];
+      this.#workMs = [this.#workMs[1], durationIn(timing, 'work')];
     } while (this.#isRepeating);
     this.#loading = undefined;
     this.#schedule();
@@ -96,9 +103,14 @@ class Entry {
     // Stop polling while the tab is hidden.
     if (!Number.isFinite(refreshMs) || document.hidden) return;
     const factor = refreshMs === LIVE_REFRESH_MS ? LIVE_INTERVAL_FACTOR : INTERVAL_FACTOR;
-    const intervalMs = Math.min(Math.min(...this.#requestMs) * factor, MAX_REFRESH_MS);
+    const intervalMs = Math.min(Math.min(...this.#workMs) * factor, MAX_REFRESH_MS);
     this.#timer = setTimeout(() => void this.load(), Math.max(refreshMs, intervalMs));
   }
+}
+
+/** Reads one metric of a `Server-Timing` header, in milliseconds. */
+function durationIn(timing: string, metric: 'work' | 'age'): number {
+  return Number(new RegExp(`(?:^|, *)${metric};dur=(\\d+)`).exec(timing)?.[1] ?? 0);
 }
 
 const entries = new Map<string, Entry>();
@@ -133,7 +145,8 @@ export function useResource<T>(url: string | undefined, refreshMs = DEFAULT_REFR
   const entry = url === undefined ? undefined : entryOf(url);
   // With useEffect, the request would wait until the browser has painted the empty page.
   useLayoutEffect(() => entry?.use(refreshMs), [entry, refreshMs]);
-  return { ...((entry?.state.value ?? NOT_LOADED) as Omit<Resource<T>, 'reload'>), reload: async () => entry?.load() };
+  const state = (entry?.state.value ?? NOT_LOADED) as Omit<Resource<T>, 'reload'>;
+  return { ...state, readAt: Number.isFinite(refreshMs) ? state.readAt : undefined, reload: async () => entry?.load() };
 }
 
 /** The number of changes made from this browser tab. */

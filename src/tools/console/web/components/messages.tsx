@@ -5,6 +5,7 @@ import type { Resource } from '../browser/resource.ts';
 import { formatTime } from '../model/format.ts';
 import { visibleText } from '../model/visible-text.ts';
 import { Button } from './controls.tsx';
+import { useShownData } from './data-age.tsx';
 import { Icon } from './icon.tsx';
 import type { Tone } from './text.tsx';
 import { Remedy } from './text.tsx';
@@ -68,7 +69,8 @@ interface LoadedProps<T> {
 
 /** Renders the data, a loading indicator or an error. Stale data stays visible while the cluster is unreachable. */
 export function Loaded<T>({ resource, children }: LoadedProps<T>) {
-  const { data, error, loadedAt, reload } = resource;
+  const { data, error, loadedAt, readAt, reload } = resource;
+  useShownData(readAt);
   if (data === undefined) {
     return error === undefined ? <Loading /> : <ErrorMessage error={error} onRetry={() => void reload()} />;
   }
@@ -77,7 +79,7 @@ export function Loaded<T>({ resource, children }: LoadedProps<T>) {
       {error !== undefined && (
         <Message tone="warning">
           <p>
-            Showing data as of {formatTime(loadedAt)}. {visibleText(error.message)}
+            Showing data as of {formatTime(readAt ?? loadedAt)}. {visibleText(error.message)}
           </p>
         </Message>
       )}

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { hasNavigated } from '../browser/location.ts';
 import { visibleLine } from '../model/visible-text.ts';
+import { PageAge } from './data-age.tsx';
 import { Link, Name, type Tone } from './text.tsx';
 
 interface PageProps {
@@ -31,6 +32,7 @@ export function Page({ title, parent, actions, children }: PageProps) {
         {actions !== undefined && <div class="actions">{actions}</div>}
       </header>
       {children}
+      <PageAge />
     </main>
   );
 }

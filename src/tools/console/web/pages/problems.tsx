@@ -1,9 +1,11 @@
 /** The health findings on the overview, grouped by root cause. */
+import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { type Incident, incidentsOf, sharesAdvice } from '../../../inspect/checks/incidents.ts';
 import type { Overview, Problem, Quorum } from '../../api/api-types.ts';
 import type { Resource } from '../browser/resource.ts';
 import { Button } from '../components/controls.tsx';
+import { CheckAge } from '../components/data-age.tsx';
 import { CopyBox } from '../components/dialog.tsx';
 import { Loaded, Message } from '../components/messages.tsx';
 import { Section } from '../components/page.tsx';
@@ -37,11 +39,23 @@ export function Problems({ problems, overview, quorum }: ProblemsProps) {
   const { unavailablePartitions = 0, underReplicatedPartitions = 0 } = overview.data ?? {};
   const hasTrouble = unavailablePartitions + underReplicatedPartitions > 0 || hasQuorumTrouble;
   const isClear = isCurrent && !hasTrouble && overview.error === undefined && problems.error === undefined;
+  const age = <CheckAge readAt={problems.readAt} />;
   return (
-    <Loaded resource={problems}>
+    <Loaded resource={{ ...problems, readAt: undefined }}>
       {(found) => {
-        if (found.length > 0) return <Incidents incidents={incidentsOf(found)} isCurrent={isCurrent} />;
-        if (isClear) return <Message tone="good">No problems found.</Message>;
+        if (found.length > 0)
+          return (
+            <Incidents
+              incidents={incidentsOf(found)}
+              aside={isCurrent ? age : <span class="quiet">Checking again</span>}
+            />
+          );
+        if (isClear)
+          return (
+            <Message tone="good" action={age}>
+              No problems found.
+            </Message>
+          );
         return <Message tone="quiet">Checking the cluster.</Message>;
       }}
     </Loaded>
@@ -62,12 +76,9 @@ export function ProblemMessages({ problems = [] }: { problems: readonly Problem[
   );
 }
 
-function Incidents({ incidents, isCurrent }: { incidents: readonly Incident<Problem>[]; isCurrent: boolean }) {
+function Incidents({ incidents, aside }: { incidents: readonly Incident<Problem>[]; aside: ComponentChildren }) {
   return (
-    <Section
-      title={plural(incidents.length, 'finding')}
-      aside={!isCurrent && <span class="quiet">Checking again</span>}
-    >
+    <Section title={plural(incidents.length, 'finding')} aside={aside}>
       <ul class="messages">
         {groupByKind(incidents).map((each) =>
           'findings' in each ? (

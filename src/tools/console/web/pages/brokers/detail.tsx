@@ -1,6 +1,8 @@
 import { formatEndpoint } from '../../../../../common/base/endpoint.ts';
 import type { BrokerDetails, BrokerDisk } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
+import { commands } from '../../browser/session.ts';
+import { CopyBox } from '../../components/dialog.tsx';
 import { type Fact, Facts, Metrics, Page, Section } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
@@ -18,12 +20,9 @@ const TABS: readonly Tab<BrokerDetails>[] = [
   ['config', 'Configuration', (broker) => <ConfigView type="broker" name={String(broker.id)} />],
 ];
 
-/** Refresh slowly, because the response lists every replica on the broker. */
-const REFRESH_MS = 30_000;
-
 export function BrokerPage({ params }: { params: Query }) {
   const { id = '', tab = '' } = params;
-  const broker = useResource<BrokerDetails>(buildUrl(['api', 'brokers', id]), REFRESH_MS);
+  const broker = useResource<BrokerDetails>(buildUrl(['api', 'brokers', id]));
   return (
     <Page title={`Broker ${id}`} parent={{ title: 'Brokers', href: '/brokers' }}>
       <Tabs label="Broker" tabs={TABS} current={tab} path={['brokers', id]} resource={broker} />
@@ -58,6 +57,7 @@ function BrokerOverview({ broker }: { broker: BrokerDetails }) {
           empty={<p class="quiet">The broker does not report disk usage.</p>}
         />
       </Section>
+      <CopyBox label="To move all replicas off this broker" text={commands.value.drainBroker(broker.id)} />
     </>
   );
 }

@@ -20,7 +20,7 @@ const TABS: readonly Tab<SubjectDetails>[] = [
   ['differences', 'Differences', (subject) => <Differences subject={subject} />],
 ];
 
-const REFRESH_MS = 15_000;
+const REFRESH_MS = 12_000;
 /** The dropdown only lists versions near the selected one. The Versions tab links to all of them. */
 const NEARBY_VERSIONS = 100;
 

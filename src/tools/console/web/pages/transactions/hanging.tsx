@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import type { HangingTransaction } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
+import { CheckAge } from '../../components/data-age.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
 import { Message } from '../../components/messages.tsx';
 import { Section } from '../../components/page.tsx';
@@ -15,7 +16,7 @@ const REFRESH_MS = 60_000;
 
 /** Renders nothing in the normal case that there are no hanging transactions. */
 export function HangingTransactions() {
-  const { data = [], error } = useResource<HangingTransaction[]>('/api/hanging-transactions', REFRESH_MS);
+  const { data = [], error, readAt } = useResource<HangingTransaction[]>('/api/hanging-transactions', REFRESH_MS);
   const [selected, setSelected] = useState<HangingTransaction>();
   if (error !== undefined) {
     return (
@@ -27,7 +28,7 @@ export function HangingTransactions() {
   return (
     <>
       {data.length > 0 && (
-        <Section title="Hanging transactions">
+        <Section title="Hanging transactions" aside={<CheckAge readAt={readAt} />}>
           <Message tone="warning">
             <p>No coordinator will complete these transactions. Consumers with read_committed cannot read past them.</p>
           </Message>
