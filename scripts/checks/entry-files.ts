@@ -114,7 +114,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'tools/inspect': `job-search jobs redrive-groups checks/access-checks checks/check-cluster
     checks/command-text checks/retention-checks checks/stuck-advice
     checks/clock-checks checks/findings checks/group-checks checks/incidents checks/queue-checks checks/tier-checks
-    cluster/* field-filter/field-filter lag/lag-times lag/stuck-groups record-text/input-record
+    cluster/* field-filter/field-filter lag/blocking-transactions lag/lag-times lag/stuck-groups
+    record-text/input-record
     record-text/json-escapes record-text/json-line record-text/json-record views/group views/queue views/quotas
     views/reassignment-throughput views/reassignment-progress record-text/csv-line record-text/csv-report
     views/transaction plans/* record-text/is-text search/*`,

@@ -17,7 +17,13 @@ import { QueueLeaders } from '../../client/queue/queue-leaders.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { DEFAULT_PRIORITY } from '../../common/protocol/apis/job-limits.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
-import { JOB_NAME_HEADER, JOB_PRIORITY_HEADER } from '../../common/records/job-headers.ts';
+import {
+  JOB_ID_HEADER,
+  JOB_NAME_HEADER,
+  JOB_PRIORITY_HEADER,
+  jobIdOf,
+  positionOf as parsePosition,
+} from '../../common/records/job-headers.ts';
 import type { RecordHeader } from '../../common/records/reader.ts';
 import { jobNotFound, requireQueue } from './jobs.ts';
 
@@ -27,6 +33,8 @@ export interface NamedQueue {
   readonly cluster: Cluster;
   readonly topic: string;
   readonly group: string;
+  /** How this user can redrive a dead letter that `retryJobs` rejects. Default: with the CLI. */
+  readonly redriveRemedy?: string;
 }
 
 export interface StoredJob extends JobInfo<Buffer, unknown> {
@@ -36,6 +44,8 @@ export interface StoredJob extends JobInfo<Buffer, unknown> {
    * Set only for a dead job that its leader no longer tracks under this ID, or whose record the leader no longer has.
    */
   readonly letter?: JobDeadLetter;
+  /** The job's ID now refers to another job, so only its position identifies it. */
+  readonly isReplaced?: boolean;
 }
 
 export interface JobChange {
@@ -87,50 +97,70 @@ export async function listAvailableJobs(queue: NamedQueue, options: ListJobsOpti
 }
 
 /**
- * Looks up jobs by ID, omitting unknown IDs. Because IDs can be reused, `deadAt` can give the position (such as `0-17`)
- * of the dead job that each ID refers to. That job can be found until its dead letter is redriven.
+ * Looks up jobs by ID, omitting unknown IDs. Because IDs can be reused, `positions` can give the position (such as `0-17`)
+ * of the job that each ID refers to. The result is then that job or its latest retry, and never another job with its ID.
  */
 export async function findJobs(
   queue: NamedQueue,
   ids: readonly string[],
-  deadAt: readonly string[] = [],
+  positions: readonly string[] = [],
 ): Promise<Map<string, StoredJob>> {
-  checkIds(ids);
-  const jobs = new Map<string, StoredJob>();
+  checkIds(ids, positions);
+  const wantedAt = (id: string): string | undefined => positions[ids.indexOf(id)];
+  const [jobs, current] = [new Map<string, StoredJob>(), new Map<string, StoredJob>()];
   let noQueue: SluiceError | undefined;
   try {
     const leaders = await leadersOf(queue);
     for (const id of ids) {
-      const job = await getJob(leaders, DESERIALIZERS, id);
-      if (job !== undefined) jobs.set(id, toStored(job));
+      const job = await readJob(leaders, id);
+      if (job !== undefined) current.set(id, job);
+      const at = wantedAt(id);
+      const isWanted = at === undefined || (job !== undefined && (positionOf(job) === at || isPosition(id)));
+      const found = isWanted ? job : await readReplacedJob(leaders, id, at);
+      if (found !== undefined) jobs.set(id, job !== undefined && isSameJob(found, job) ? job : found);
     }
   } catch (error) {
     if (!(error instanceof SluiceError && ['NOT_A_QUEUE', 'NEEDS_SLUICE'].includes(error.code))) throw error;
     noQueue = error;
   }
-  const lacksRecord = (job: StoredJob | undefined) =>
-    job === undefined || (job.state === 'dead' && job.uid === undefined);
-  const wantedAt = (id: string) => deadAt[ids.indexOf(id)];
-  const others = [...jobs]
-    .filter(([id, job]) => positionOf(job) !== (wantedAt(id) ?? positionOf(job)))
-    .map(([id]) => id);
-  const missing = ids.filter((id) => lacksRecord(jobs.get(id)));
-  const isWanted = ({ jobId, source, isHandled }: JobDeadLetter) =>
-    !isHandled && positionOf(source) === wantedAt(jobId);
-  const exact = await deadLettersOf(queue, [...others, ...missing.filter(wantedAt)], isWanted);
-  const newest = await deadLettersOf(
+  const needsLetter = (job: StoredJob | undefined) =>
+    job === undefined || (job.state === 'dead' && (job.uid === undefined || job.isReplaced === true));
+  const letters = await deadLettersOf(
     queue,
-    missing.filter((id) => !exact.has(id)),
-    () => true,
+    ids.filter((id) => needsLetter(jobs.get(id))),
+    ({ jobId, source }) => [undefined, positionOf(source)].includes(wantedAt(jobId)),
   );
-  for (const [id, found] of [...exact, ...newest]) {
-    const known = jobs.get(id);
+  for (const [id, found] of letters) {
+    const [dead, known, newest] = [jobOfDeadLetter(found), jobs.get(id), current.get(id)];
     // For the same job, the leader has a more complete attempt history than the dead letter.
-    const isSame = known !== undefined && positionOf(known) === positionOf(found.letter.source);
-    jobs.set(id, { ...jobOfDeadLetter(found), ...(isSame && { attempts: known.attempts, failures: known.failures }) });
+    if (known !== undefined && positionOf(known) === positionOf(dead))
+      jobs.set(id, { ...dead, attempts: known.attempts, failures: known.failures });
+    else jobs.set(id, found.letter.isHandled && newest?.uid !== undefined && isSameJob(dead, newest) ? newest : dead);
   }
   if (noQueue !== undefined && jobs.size === 0) throw noQueue;
   return jobs;
+}
+
+async function readJob(leaders: QueueLeaders, id: string): Promise<StoredJob | undefined> {
+  const job = await getJob(leaders, DESERIALIZERS, id);
+  return job && toStored(job);
+}
+
+async function readReplacedJob(leaders: QueueLeaders, id: string, position: string): Promise<StoredJob | undefined> {
+  const job = await readJob(leaders, position);
+  // Only the job's record has its ID, and retention may have deleted it.
+  return job !== undefined && (job.id === id || job.uid === undefined) ? { ...job, id, isReplaced: true } : undefined;
+}
+
+/** A retried job has a new position. It keeps its `uid`, which a dead letter lacks, and names its first position. */
+function isSameJob(left: StoredJob, right: StoredJob): boolean {
+  const firstPositionOf = ({ partition, offset, headers }: StoredJob): string =>
+    jobIdOf(
+      partition,
+      Number(offset),
+      headers.filter(({ key }) => key !== JOB_ID_HEADER),
+    );
+  return (left.uid !== undefined && left.uid === right.uid) || firstPositionOf(left) === firstPositionOf(right);
 }
 
 async function deadLettersOf(
@@ -152,9 +182,11 @@ async function deadLettersOf(
 }
 
 /** Returns the reason that `retryJobs` would not retry the job, if any. */
-export function whyNoRetry({ group }: NamedQueue, id: string, job: StoredJob | undefined): SluiceError | undefined {
+export function whyNoRetry(queue: NamedQueue, id: string, job: StoredJob | undefined): SluiceError | undefined {
   if (job === undefined) return jobNotFound(id, 'job');
-  const remedy = `To redrive a dead letter with this ID anyway, use sluice queues redrive ${group} --id.`;
+  const remedy =
+    queue.redriveRemedy ??
+    `To redrive a dead letter with this ID anyway, use sluice queues redrive ${queue.group} --id.`;
   if (job.letter?.isHandled) {
     return new SluiceError('JOB_NOT_FOUND', `job ${id} was already sent again or skipped`, { remedy });
   }
@@ -172,15 +204,15 @@ export function whyNoRetry({ group }: NamedQueue, id: string, job: StoredJob | u
 export async function retryJobs(
   queue: NamedQueue,
   ids: readonly string[],
-  deadAt?: readonly string[],
+  positions?: readonly string[],
 ): Promise<JobChange[]> {
   const { cluster, topic, group } = queue;
-  const jobs = await findJobs(queue, ids, deadAt);
+  const jobs = await findJobs(queue, ids, positions);
   const retry = async (id: string): Promise<JobChange> => {
     const job = jobs.get(id);
     const error = whyNoRetry(queue, id, job);
     if (error !== undefined) return { id, error };
-    if (positionOf(job!) !== (deadAt?.[ids.indexOf(id)] ?? positionOf(job!))) {
+    if (positionOf(job!) !== (positions?.[ids.indexOf(id)] ?? positionOf(job!))) {
       return { id, error: new SluiceError('JOB_NOT_FOUND', `job ${id} was already sent again`) };
     }
     if (job!.letter !== undefined) {
@@ -192,7 +224,8 @@ export async function retryJobs(
     const onUnmarked = (text: string): void => {
       warning = text;
     };
-    if (await retryJob(new QueueLeaders(cluster, topic, group), id, onUnmarked)) return { id, warning };
+    const name = job!.isReplaced ? positionOf(job!) : id;
+    if (await retryJob(new QueueLeaders(cluster, topic, group), name, onUnmarked)) return { id, warning };
     return { id, error: jobNotFound(id, 'dead, delayed or retrying job') };
   };
   const changes: JobChange[] = [];
@@ -209,12 +242,24 @@ export async function retryJobs(
   return changes;
 }
 
-/** Cancels the jobs concurrently, because each call may wait up to a second for a worker. */
-export async function cancelJobs(queue: NamedQueue, ids: readonly string[]): Promise<JobChange[]> {
+/**
+ * Cancels the jobs concurrently, because each call may wait up to a second for a worker. Without `positions`, cancels every
+ * unfinished job with one of the IDs.
+ */
+export async function cancelJobs(
+  queue: NamedQueue,
+  ids: readonly string[],
+  positions?: readonly string[],
+): Promise<JobChange[]> {
   checkIds(ids);
+  const chosen = positions && (await findJobs(queue, ids, positions));
   const leaders = await leadersOf(queue);
+  const cancel = async (id: string): Promise<boolean> => {
+    const job = chosen?.get(id);
+    return chosen === undefined ? cancelJob(leaders, id) : job !== undefined && cancelJob(leaders, positionOf(job));
+  };
   const unique = [...new Set(ids)];
-  const outcomes = await Promise.allSettled(unique.map((id) => cancelJob(leaders, id)));
+  const outcomes = await Promise.allSettled(unique.map(cancel));
   const isAnyCancelled = outcomes.some((outcome) => outcome.status === 'fulfilled' && outcome.value);
   return outcomes.map((outcome, at) => {
     const id = unique[at]!;
@@ -229,11 +274,16 @@ function positionOf({ partition, offset }: Pick<StoredJob, 'partition' | 'offset
   return `${partition}-${offset}`;
 }
 
+function isPosition(id: string): boolean {
+  return parsePosition(id) !== undefined;
+}
+
 function failed(id: string, { code, message, remedy }: SluiceError): JobChange {
   return { id, error: new SluiceError(code, `job ${id}: ${message}`, { remedy }) };
 }
 
-function checkIds(ids: readonly string[]): void {
+function checkIds(ids: readonly string[], positions: readonly string[] = []): void {
+  if (!positions.every(isPosition)) throw new SluiceError('INVALID_ARGUMENT', "a job's position must look like 0-17");
   if (ids.length === 0 || ids.length > MAX_CHANGED_JOBS) {
     throw new SluiceError('INVALID_ARGUMENT', `expected 1 to ${MAX_CHANGED_JOBS} job IDs, but got ${ids.length}`);
   }

@@ -33,14 +33,18 @@ export async function requireQueue(cluster: Cluster, topic: string, groupId: str
 }
 
 /** Workers decode JSON by default, so anything else would become a dead letter. */
-export function checkedValue(value: string, { raw }: { readonly raw?: boolean }): Buffer {
+export function checkedValue(
+  value: string,
+  { raw }: { readonly raw?: boolean },
+  rawRemedy = 'If the workers do not expect JSON, use --raw.',
+): Buffer {
   try {
     if (!raw) JSON.parse(value);
     return Buffer.from(value);
   } catch (cause) {
     throw new SluiceError('INVALID_ARGUMENT', "the job's value is not JSON", {
       cause,
-      remedy: 'Put text in double quotes. If the workers do not expect JSON, use --raw.',
+      remedy: `Put text in double quotes. ${rawRemedy}`.trim(),
     });
   }
 }

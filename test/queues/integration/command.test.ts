@@ -282,9 +282,9 @@ describe('queues on three secured brokers', () => {
     await using page = await openConsole({ bootstrapServers: address });
     await page.call('POST', '/api/session', { user: 'admin', password: 'right' });
     const { deadAt } = (await page.call<DeadLetters>('GET', '/api/queues/reused/dead-letters')).letters[0]!;
-    const job = await page.call<JobDetails>('GET', `/api/queues/reused/job?id=sync&deadAt=${deadAt}`);
+    const job = await page.call<JobDetails>('GET', `/api/queues/reused/job?id=sync&at=${deadAt}`);
     assert.deepEqual([job.state, job.value], ['dead', '"second"']);
-    const body = { ids: ['sync'], deadAt: [deadAt] };
+    const body = { ids: ['sync'], positions: [deadAt] };
     await page.call('POST', '/api/queues/reused/retry', body);
     assert.equal(await page.failure('POST', '/api/queues/reused/retry', body), 'JOB_NOT_FOUND');
     await expectQueue(client, 'reused', { dead: 1, waiting: 1, delayed: 1 });
@@ -295,6 +295,8 @@ describe('queues on three secured brokers', () => {
       jobs.map(({ value }) => value),
       ['second', 'first'],
     );
+    assert.equal((await run('queues cancel reused sync')).code, 0);
+    await expectQueue(client, 'reused', { waiting: 0, delayed: 0 });
   });
 
   it("lets the console modify jobs with its user's permissions, unless it is read-only", async () => {

@@ -607,6 +607,8 @@ export interface GroupDetails extends GroupSummary {
   readonly problems?: readonly Problem[];
   /** The offsets topic is missing a leader or replicas, so commits may fail and lag does not imply slow consumers. */
   readonly mayCommitsFail?: true;
+  /** Partitions whose next record belongs to an open transaction. */
+  readonly blockedList?: readonly BlockedPartition[];
   /** Only with `isStuck`. */
   readonly stuckList?: readonly StuckGroupPartition[];
   /** Partitions at which consumers keep stopping cleanly, because they only peek or because they crash. */
@@ -634,6 +636,11 @@ export interface GroupMember {
   readonly clientId: string;
   readonly host: string;
   readonly partitions: readonly TopicPartition[];
+}
+
+export interface BlockedPartition extends TopicPartition {
+  /** Null if the user may not describe the transaction, and after the first few partitions. */
+  readonly transactionalId: string | null;
 }
 
 export interface GroupPartition extends TopicPartition {
@@ -1180,7 +1187,7 @@ export interface JobList {
 /** GET /api/queues/:id/counts: the number of jobs in each state, as tracked by the partition leaders. */
 export type JobStateCounts = Readonly<Record<string, number>>;
 
-/** GET /api/queues/:id/job: the job named by the `id` parameter. The optional `deadAt` selects a dead-letter record. */
+/** GET /api/queues/:id/job: the job named by the `id` parameter. The optional `at` is its position, such as `0-17`. */
 export interface JobDetails extends ListedJob {
   /** The first bytes of a binary value, as base64. */
   readonly binaryValue: string | null;
@@ -1194,8 +1201,8 @@ export interface JobDetails extends ListedJob {
 /** POST /api/queues/:id/retry and /api/queues/:id/cancel, for up to 100 jobs. Both fail if no job is changed. */
 export interface ChangeJobsRequest {
   readonly ids: readonly string[];
-  /** For retries: the `deadAt` of each job's dead-letter record. */
-  readonly deadAt?: readonly string[];
+  /** The position of each job, such as `0-17`, because several jobs can have the same ID. */
+  readonly positions?: readonly string[];
 }
 
 export interface ChangeJobsResponse {

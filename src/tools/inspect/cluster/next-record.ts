@@ -157,8 +157,7 @@ export async function planSkip(
   const skipped = isNextWanted ? next : (aborted ?? next);
   if (skipped === undefined) throw rejection(`has read all records of ${name}`, look);
   if (skipped.cause === 'transaction') {
-    const remedy =
-      'The transaction must end first. To list open transactions, run sluice transactions list --state ongoing.';
+    const remedy = `The transaction${skipped.transactionalId === undefined ? '' : ` ${skipped.transactionalId}`} must end first.`;
     throw rejection(`is at an open transaction in ${name}`, remedy);
   }
   if (offset !== undefined && skipped.offset !== offset)

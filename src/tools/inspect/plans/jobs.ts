@@ -24,24 +24,29 @@ const RUNS_AGAIN =
   'A dead job is appended to its partition with its attempts reset. Every group that reads the topic receives it.';
 const RUNS_NOW = 'A delayed or retrying job skips the rest of its delay and goes to the next free worker.';
 
-/** See `findJobs` for `deadAt`. */
+/** See `findJobs` for `positions`. */
 export async function planRetry(
   queue: NamedQueue,
   ids: readonly string[],
-  deadAt?: readonly string[],
+  positions?: readonly string[],
 ): Promise<JobsPlan> {
-  const selected = select(ids, await findJobs(queue, ids, deadAt), (id, job) => whyNoRetry(queue, id, job));
+  const selected = select(ids, await findJobs(queue, ids, positions), (id, job) => whyNoRetry(queue, id, job));
   const { targets } = selected;
   const consequences = [...new Set(targets.map(({ state }) => (state === 'dead' ? RUNS_AGAIN : RUNS_NOW)))];
   return { action: `retry ${formatCounted(targets.length, 'job')} of ${queue.topic}`, consequences, ...selected };
 }
 
-export async function planCancel(queue: NamedQueue, ids: readonly string[]): Promise<JobsPlan> {
-  const selected = select(ids, await findJobs(queue, ids), (id, job) =>
+export async function planCancel(
+  queue: NamedQueue,
+  ids: readonly string[],
+  positions?: readonly string[],
+): Promise<JobsPlan> {
+  const selected = select(ids, await findJobs(queue, ids, positions), (id, job) =>
     job && job.finishedAt === undefined ? undefined : jobNotFound(id, 'unfinished job'),
   );
   const consequences = [
     'A cancelled job is not delivered to any group and cannot be retried. If it is running, its abort signal fires.',
+    ...(positions === undefined ? ['Any older unfinished job with the same ID is cancelled too.'] : []),
   ];
   return {
     action: `cancel ${formatCounted(selected.targets.length, 'job')} of ${queue.topic}`,

@@ -12,7 +12,7 @@ import {
 } from '../../../../client/admin/reset-offsets.ts';
 import { fields, flag, listOf as list, text, wholeNumber } from '../../../../client/base/arguments.ts';
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
-import { SluiceError } from '../../../../common/base/errors.ts';
+import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../common/base/units.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import type { JsonText } from '../../../../server/http/responses.ts';
@@ -22,6 +22,7 @@ import { reportDeletedOffsets } from '../../../inspect/checks/retention-checks.t
 import { allGroups, listedGroups } from '../../../inspect/cluster/all-groups.ts';
 import { mayCommitsFail } from '../../../inspect/cluster/failing-commits.ts';
 import { commitSkip, planSkip } from '../../../inspect/cluster/next-record.ts';
+import { findBlockingTransactions } from '../../../inspect/lag/blocking-transactions.ts';
 import type { StuckPartition } from '../../../inspect/lag/stuck-groups.ts';
 import { planGroupDeletion, planRecordSkip, planReset } from '../../../inspect/plans/groups.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
@@ -29,6 +30,7 @@ import { withPreviewedOffsets } from '../../../inspect/plans/preview.ts';
 import { redriveOwnerOf } from '../../../inspect/redrive-groups.ts';
 import { readGroup, readGroupProgress } from '../../../inspect/views/group.ts';
 import type {
+  BlockedPartition,
   Done,
   GroupDetails,
   GroupPartition,
@@ -139,6 +141,7 @@ async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDeta
       ...(deleted > 0 && { deleted }),
     };
   });
+  const blockedList = type === 'share' ? [] : await blockedPartitions(cluster, partitionList);
   const stuckList = stuck.map((each) => ({ ...positionOf(each), message: explainStuck(each).message }));
   return {
     id,
@@ -157,6 +160,7 @@ async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDeta
     ...(findings.all.length > 0 && { problems: problemsOf(findings) }),
     ...(isBlocked && { mayCommitsFail: true }),
     ...(stuck.length > 0 && { isStuck: true, stuckList }),
+    ...(blockedList.length > 0 && { blockedList }),
     ...(stopped.length > 0 && { stoppedList: stopped.map(positionOf) }),
     ...(waiting.length > 0 && {
       waitingList: waiting.map(({ topic, partition, seconds, at }) => ({
@@ -167,6 +171,19 @@ async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDeta
       })),
     }),
   };
+}
+
+/** A group that keeps up with a transactional producer always waits for it briefly, which needs no explanation. */
+const MIN_BLOCKED_SECONDS = 1;
+
+async function blockedPartitions(cluster: Cluster, partitions: readonly GroupPartition[]): Promise<BlockedPartition[]> {
+  const lagging = partitions.flatMap(({ topic, partition, committed, lag, lagSeconds, member }) =>
+    lag && member !== null && (lagSeconds ?? Infinity) >= MIN_BLOCKED_SECONDS
+      ? { topic, partition, committed: Number(committed), lag }
+      : [],
+  );
+  const found = lagging.length === 0 ? [] : await findBlockingTransactions(cluster, lagging).catch(recoverWith([]));
+  return found.map(({ topic, partition, transactionalId = null }) => ({ topic, partition, transactionalId }));
 }
 
 function positionOf(stuck: StuckPartition): Omit<StuckGroupPartition, 'message'> {

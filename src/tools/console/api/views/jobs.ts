@@ -122,6 +122,9 @@ const MAX_FOUND_CHARS = 65_536;
 const MAX_BINARY_BYTES = 4096;
 const PAGE_JOBS = 50;
 const count = wholeNumber(1);
+const RAW_REMEDY = 'If the workers do not expect JSON, select "Raw text, not JSON".';
+const REDRIVE_REMEDY =
+  'To send a dead letter again anyway, select "Include handled jobs" in the Dead list, and open it.';
 
 function onQueue<T>({ cluster, params, query }: ApiRequest, action: QueueAction<T>): Promise<T> {
   return withQueue(cluster, query.get('topic') ?? params['id']!, params['id'], action);
@@ -132,7 +135,7 @@ function ifQueue(request: ApiRequest, plan: Plan): Promise<Plan> {
 }
 
 function queueOf({ cluster, params, query }: ApiRequest): NamedQueue {
-  return { cluster, topic: query.get('topic') ?? params['id']!, group: params['id']! };
+  return { cluster, topic: query.get('topic') ?? params['id']!, group: params['id']!, redriveRemedy: REDRIVE_REMEDY };
 }
 
 async function change(request: ApiRequest, action: QueueAction<void>): Promise<object> {
@@ -205,7 +208,7 @@ async function listJobs(request: ApiRequest): Promise<JobList> {
 async function readJob(request: ApiRequest): Promise<JobDetails> {
   const id = request.query.get('id') ?? '';
   await checkLeaders(request, id);
-  const job = (await findJobs(queueOf(request), [id], request.query.getAll('deadAt'))).get(id);
+  const job = (await findJobs(queueOf(request), [id], request.query.getAll('at'))).get(id);
   if (job === undefined) throw jobNotFound(id, 'job');
   const { value, failures = [], letter } = job;
   return {
@@ -246,7 +249,9 @@ function listed(info: StoredJob, maxChars: number): ListedJob {
 async function addJob(request: ApiRequest): Promise<AddJobResponse> {
   const optional = { id: text, name: text, priority: count, delayMs: wholeNumber(0), raw: flag };
   const { value, raw, ...options } = checkedBody<AddJobRequest>(request.body, { value: text }, optional);
-  const { id, isDuplicate } = await onQueue(request, (queue) => queue.add(checkedValue(value, { raw }), options));
+  const { id, isDuplicate } = await onQueue(request, (queue) =>
+    queue.add(checkedValue(value, { raw }, RAW_REMEDY), options),
+  );
   return { id, isDuplicate };
 }
 
@@ -258,23 +263,23 @@ async function cancelJob(request: ApiRequest): Promise<object> {
 
 async function changeJobs(
   request: ApiRequest,
-  apply: (queue: NamedQueue, ids: readonly string[], deadAt?: readonly string[]) => Promise<JobChange[]>,
+  apply: (queue: NamedQueue, ids: readonly string[], positions?: readonly string[]) => Promise<JobChange[]>,
 ): Promise<ChangeJobsResponse> {
-  const { ids, deadAt } = chosenJobsOf(request);
-  const changes = await apply(queueOf(request), ids, deadAt);
+  const { ids, positions } = chosenJobsOf(request);
+  const changes = await apply(queueOf(request), ids, positions);
   const changed = changes.filter(({ error }) => error === undefined).map(({ id }) => id);
   if (changed.length === 0) throw changes[0]!.error;
   return { changed, problems: changes.flatMap(({ error, warning }) => error?.message ?? warning ?? []) };
 }
 
 async function planOfJobs(request: ApiRequest, makePlan: typeof planRetry): Promise<Plan> {
-  const { ids, deadAt } = chosenJobsOf(request);
+  const { ids, positions } = chosenJobsOf(request);
   await checkLeaders(request, ids.length === 1 ? ids[0]! : null);
-  return rejectedOnError(await makePlan(queueOf(request), ids, deadAt));
+  return rejectedOnError(await makePlan(queueOf(request), ids, positions));
 }
 
 function chosenJobsOf({ body }: ApiRequest): ChangeJobsRequest {
-  return checkedBody<ChangeJobsRequest>(body, { ids: listOf(text) }, { deadAt: listOf(text) });
+  return checkedBody<ChangeJobsRequest>(body, { ids: listOf(text) }, { positions: listOf(text) });
 }
 
 async function listSchedules(request: ApiRequest): Promise<QueueSchedule[]> {
@@ -283,7 +288,7 @@ async function listSchedules(request: ApiRequest): Promise<QueueSchedule[]> {
 
 async function schedule(request: ApiRequest): Promise<object> {
   const { name, value, ...when } = scheduleOf(request);
-  return change(request, (queue) => queue.schedule(name, when as ScheduleTimes, checkedValue(value, {})));
+  return change(request, (queue) => queue.schedule(name, when as ScheduleTimes, checkedValue(value, {}, '')));
 }
 
 function planOfSchedule(request: ApiRequest): Promise<Plan> {

@@ -24,6 +24,11 @@ export function jobsUrl(group: string, state?: string, topic = group): string {
   return buildUrl(['queues', group, 'jobs'], { state, topic: topic === group ? undefined : topic });
 }
 
-export function jobUrl({ group, topic }: QueueTarget, id: string, deadAt?: string): string {
-  return buildUrl(['queues', group, 'job'], { id, deadAt, topic: topic === group ? undefined : topic });
+/** Several jobs can have the same ID, so a link from a row also has the job's position. */
+export function jobUrl({ group, topic }: QueueTarget, id: string, at?: string): string {
+  return buildUrl(['queues', group, 'job'], { id, at, topic: topic === group ? undefined : topic });
+}
+
+export function positionOf({ partition, offset }: { readonly partition: number; readonly offset: string }): string {
+  return `${partition}-${offset}`;
 }

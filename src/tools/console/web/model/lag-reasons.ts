@@ -1,16 +1,27 @@
 /** Explains why a group is lagging. Stuck and unavailable partitions are reported separately. */
-import type { GroupDetails, GroupPartition } from '../../api/api-types.ts';
+import type { BlockedPartition, GroupDetails, GroupPartition } from '../../api/api-types.ts';
 import { formatDuration, plural } from './format.ts';
+import { buildUrl } from './url.ts';
+import { visibleLine } from './visible-text.ts';
 
 export interface LagReason {
   readonly tone: 'warning' | 'quiet';
   readonly cause: string;
   readonly advice: string;
+  readonly link?: { readonly text: string; readonly href: string };
 }
 
 type Group = Pick<
   GroupDetails,
-  'type' | 'state' | 'memberList' | 'partitionList' | 'stuckList' | 'waitingList' | 'lastRebalance' | 'mayCommitsFail'
+  | 'type'
+  | 'state'
+  | 'memberList'
+  | 'partitionList'
+  | 'stuckList'
+  | 'blockedList'
+  | 'waitingList'
+  | 'lastRebalance'
+  | 'mayCommitsFail'
 >;
 
 /** Consumers commit every five seconds by default, so a shorter time lag does not indicate a problem. */
@@ -35,7 +46,7 @@ function unknownLagReasons({ type, partitionList }: Group): LagReason[] {
 }
 
 function knownLagReasons(group: Group, nowMs: number): LagReason[] {
-  const { type, state, memberList, partitionList, stuckList = [] } = group;
+  const { type, state, memberList, partitionList, stuckList = [], blockedList = [] } = group;
   const stuck = new Set(stuckList.map(nameOf));
   const lagging = partitionList.filter((each) => (each.lag ?? 0) > 0 && !stuck.has(nameOf(each)));
   if (lagging.length === 0 || type === 'share') return [];
@@ -50,8 +61,12 @@ function knownLagReasons(group: Group, nowMs: number): LagReason[] {
     return [warning('The group is rebalancing, so some partitions are not being consumed.', advice)];
   }
   const unassigned = lagging.filter(({ member }) => member === null);
-  const behind = lagging.filter(({ member, lagSeconds }) => member !== null && (lagSeconds ?? 0) >= MIN_BEHIND_SECONDS);
-  const reasons: LagReason[] = [];
+  const blocked = blockedList.filter((each) => !stuck.has(nameOf(each)));
+  const blockedNames = new Set(blocked.map(nameOf));
+  const old = lagging.filter(({ member, lagSeconds }) => member !== null && (lagSeconds ?? 0) >= MIN_BEHIND_SECONDS);
+  const behind = old.filter((each) => !blockedNames.has(nameOf(each)));
+  const reasons =
+    blocked.length === 0 ? [] : [blockedReason(blocked, behind.length < old.length ? 'warning' : 'quiet')];
   if (unassigned.length > 0) {
     const advice = 'Subscribe to the topic again, or delete its offsets if the group no longer needs it.';
     reasons.push(warning(`No member is assigned to ${listOf(unassigned)}.`, advice));
@@ -59,6 +74,26 @@ function knownLagReasons(group: Group, nowMs: number): LagReason[] {
   if (behind.length > 0) reasons.push(slowReason(group, behind));
   if (reasons.length > 0 || stuck.size > 0 || lagging.some(({ lagSeconds }) => lagSeconds === null)) return reasons;
   return [smallLagReason(oldestOf(lagging))];
+}
+
+function blockedReason(blocked: readonly BlockedPartition[], tone: LagReason['tone']): LagReason {
+  const ids = [...new Set(blocked.flatMap(({ transactionalId }) => transactionalId ?? []))];
+  const names = visibleLine(ids.join(', '));
+  const subject =
+    ids.length > 1
+      ? `The open transactions ${names} block`
+      : ids.length === 1
+        ? `The open transaction ${names} blocks`
+        : 'An open transaction blocks';
+  return {
+    tone,
+    cause: `${subject} ${listOf(blocked)}.`,
+    advice: 'Consumers with read_committed wait until the producer commits or aborts, or the transaction times out.',
+    link:
+      ids.length === 1
+        ? { text: 'Show the transaction', href: buildUrl(['transactions', ids[0]!]) }
+        : { text: 'Show the transactions', href: '/transactions' },
+  };
 }
 
 /** Never suggests deleting the group: it may belong to a nightly job, or to consumers that commit without joining. */

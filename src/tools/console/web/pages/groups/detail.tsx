@@ -73,10 +73,15 @@ function GroupOverview({ group }: { group: GroupDetails }) {
       <UnavailablePartitions count={partitionList.filter(({ unavailable }) => unavailable !== undefined).length} />
       <ProblemMessages problems={group.problems} />
       <StuckPartitions group={group} />
-      {lagReasons(group, Date.now()).map(({ tone, cause, advice }) => (
+      {lagReasons(group, Date.now()).map(({ tone, cause, advice, link }) => (
         <Message key={advice} tone={tone}>
           <p>{cause}</p>
           <p class="quiet">{advice}</p>
+          {link && (
+            <p>
+              <Link href={link.href}>{link.text}</Link>
+            </p>
+          )}
         </Message>
       ))}
       <Metrics

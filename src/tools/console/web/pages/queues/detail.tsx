@@ -12,7 +12,7 @@ import { type Column, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Badge, Link, Name } from '../../components/text.tsx';
 import { formatCount, formatShort, formatZonedTime } from '../../model/format.ts';
-import { jobUrl } from '../../model/jobs.ts';
+import { jobUrl, positionOf } from '../../model/jobs.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { ConfigView } from '../config-view.tsx';
@@ -84,8 +84,8 @@ const failureColumns = (group: string): Column<Failure>[] => [
     id: 'job',
     title: 'Job',
     width: '30%',
-    render: ({ topic, jobId }) => (
-      <Link href={jobUrl({ group, topic }, jobId)}>
+    render: ({ topic, jobId, ...place }) => (
+      <Link href={jobUrl({ group, topic }, jobId, positionOf(place))}>
         <Name>{jobId}</Name>
       </Link>
     ),

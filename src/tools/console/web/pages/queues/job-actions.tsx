@@ -32,7 +32,7 @@ const MAX_SHOWN_PROBLEMS = 3;
 
 interface ChosenJob {
   readonly id: string;
-  readonly deadAt?: string | undefined;
+  readonly position: string;
 }
 
 interface JobActionsProps {
@@ -77,7 +77,7 @@ function ActionDialog({ target, action, jobs: chosen, onChanged, onClose }: Acti
   // After a partial success, retrying must not apply the action to the already changed jobs again.
   const [jobs, setJobs] = useState(chosen);
   const ids = jobs.map(({ id }) => id);
-  const body = { ids, deadAt: jobs.flatMap(({ deadAt }) => deadAt ?? []) };
+  const body = { ids, positions: jobs.map(({ position }) => position) };
   const { title, done } = ACTIONS[action];
   const isCancel = action === 'cancel';
   const change = { method: 'POST', url: queueUrl(target, [isCancel ? 'cancel' : 'retry']), body } as const;

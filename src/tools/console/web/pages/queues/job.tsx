@@ -10,7 +10,7 @@ import { Loaded, Message } from '../../components/messages.tsx';
 import { Columns, type Fact, Facts, Page, Section } from '../../components/page.tsx';
 import { Badge, Link, Name } from '../../components/text.tsx';
 import { formatBytes, formatZonedTime } from '../../model/format.ts';
-import { JOB_STATES, jobsUrl } from '../../model/jobs.ts';
+import { JOB_STATES, jobsUrl, positionOf } from '../../model/jobs.ts';
 import { hexDump } from '../../model/record-text.ts';
 import { buildUrl, type Query, recordUrl } from '../../model/url.ts';
 import { visibleLine, visibleText } from '../../model/visible-text.ts';
@@ -21,9 +21,9 @@ import { queueUrl } from './settings.tsx';
 const REFRESH_MS = 2000;
 
 export function JobPage({ params: { id: group = '' } }: { params: Query }) {
-  const { id = '', topic = group, deadAt } = location.value.query;
+  const { id = '', topic = group, at } = location.value.query;
   const target = { group, topic };
-  const job = useResource<JobDetails>(queueUrl(target, ['job'], { id, deadAt }), REFRESH_MS);
+  const job = useResource<JobDetails>(queueUrl(target, ['job'], { id, at }), REFRESH_MS);
   const queue = useResource<QueueDetails>(buildUrl(['api', 'queues', group])).data;
   return (
     <Page
@@ -38,8 +38,8 @@ export function JobPage({ params: { id: group = '' } }: { params: Query }) {
 
 function Actions({ target, job: { id, state, letter, partition, offset } }: { target: QueueTarget; job: JobDetails }) {
   const [isOpen, setOpen] = useState(false);
-  const deadAt = letter === null ? undefined : `${partition}-${offset}`;
-  if (!letter?.isHandled) return <JobActions target={target} state={state} jobs={[{ id, deadAt }]} />;
+  const position = positionOf({ partition, offset });
+  if (!letter?.isHandled) return <JobActions target={target} state={state} jobs={[{ id, position }]} />;
   const records = [{ partition: letter.partition, offset: letter.offset }];
   return (
     <>

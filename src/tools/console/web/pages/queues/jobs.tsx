@@ -18,6 +18,7 @@ import { location, navigate, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { allowsChanges } from '../../browser/session.ts';
 import { Button, Check, SearchInput } from '../../components/controls.tsx';
+import { useShownData } from '../../components/data-age.tsx';
 import { QueryCheck } from '../../components/filter-bar.tsx';
 import { Empty, Loaded } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
@@ -25,7 +26,7 @@ import { Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Link, Name, Tag } from '../../components/text.tsx';
 import { formatCount, formatZonedTime, UNKNOWN } from '../../model/format.ts';
-import { JOB_STATES, jobsUrl, jobUrl } from '../../model/jobs.ts';
+import { JOB_STATES, jobsUrl, jobUrl, positionOf } from '../../model/jobs.ts';
 import { buildUrl } from '../../model/url.ts';
 import { visibleLine } from '../../model/visible-text.ts';
 import { AddJobDialog } from './add-job.tsx';
@@ -49,17 +50,25 @@ interface Row {
   readonly detail: string | null;
   readonly value: ComponentChildren;
   readonly isHandled?: boolean;
-  readonly deadAt?: string;
+  readonly position: string;
 }
 
 /** Each refresh reads records. */
-const DEAD_LETTERS_REFRESH_MS = 15_000;
+const DEAD_LETTERS_REFRESH_MS = 12_000;
+/** To count or list jobs, each leader scans its table. The console cannot measure that work on another broker. */
+const MANY_JOBS = 500_000;
+const MANY_JOBS_REFRESH_MS = 30_000;
 
 export function Jobs({ queue, target }: JobsProps) {
   const { path, query } = location.value;
   const state = query['state'] ?? (path[2] === 'dead-letters' || hasOnlyLag(queue) ? 'dead' : 'waiting');
   const hasDeadLetters = queue.dead !== null;
-  const known = useResource<JobStateCounts>(hasOnlyLag(queue) ? undefined : queueUrl(target, ['counts'])).data;
+  const refreshMs = (queue.unfinished ?? 0) + (queue.delayed ?? 0) < MANY_JOBS ? undefined : MANY_JOBS_REFRESH_MS;
+  const { data: known, readAt } = useResource<JobStateCounts>(
+    hasOnlyLag(queue) ? undefined : queueUrl(target, ['counts']),
+    refreshMs,
+  );
+  useShownData(readAt);
   const [isAdding, setAdding] = useState(false);
   return (
     <>
@@ -80,7 +89,7 @@ export function Jobs({ queue, target }: JobsProps) {
       {state === 'dead' && hasDeadLetters ? (
         <DeadJobs queue={queue} target={target} />
       ) : (
-        <KnownJobs key={state} target={target} state={state} />
+        <KnownJobs key={state} target={target} state={state} refreshMs={refreshMs} />
       )}
       {isAdding && <AddJobDialog target={target} onClose={() => setAdding(false)} />}
     </>
@@ -100,12 +109,13 @@ function FindJob({ target }: { target: QueueTarget }) {
   );
 }
 
-function KnownJobs({ target, state }: { target: QueueTarget; state: string }) {
+function KnownJobs({ target, state, refreshMs }: { target: QueueTarget; state: string; refreshMs?: number }) {
   const { cursor } = location.value.query;
-  const list = useResource<JobList>(queueUrl(target, ['jobs'], { state, cursor }));
+  const list = useResource<JobList>(queueUrl(target, ['jobs'], { state, cursor }), refreshMs);
   const rowOf = (job: JobList['jobs'][number]): Row => ({
     ...job,
-    key: `${job.partition}-${job.offset}`,
+    key: positionOf(job),
+    position: positionOf(job),
     topic: target.topic,
     time: job.finishedAt ?? job.dueAt ?? job.addedAt,
     detail: state === 'done' ? job.result : state === 'running' ? job.progress : job.reason,
@@ -147,7 +157,7 @@ function DeadJobs({ queue, target }: JobsProps) {
         <span class="quiet">Value not copied: {deadLetter.content}</span>
       ),
     isHandled: deadLetter.isHandled,
-    deadAt: deadLetter.deadAt,
+    position: deadLetter.deadAt,
   });
   return (
     <Loaded resource={list}>
@@ -250,8 +260,8 @@ function columnsOf(group: string, state: string, rows: readonly Row[]): Column<R
     {
       id: 'id',
       title: 'Job',
-      render: ({ id, topic, deadAt }) => (
-        <Link href={jobUrl({ group, topic }, id, deadAt)}>
+      render: ({ id, topic, position }) => (
+        <Link href={jobUrl({ group, topic }, id, position)}>
           <Name>{id}</Name>
         </Link>
       ),
