@@ -14,6 +14,7 @@ import { testBrokers } from './brokers.ts';
 import { testClients } from './clients.ts';
 import { testControls } from './controls.ts';
 import { fillCluster } from './example-data.ts';
+import { testExportOutcomes } from './export-outcomes.ts';
 import { commitForeignGroups, testForeignText } from './foreign-text.ts';
 import { testGroups, testGroupTabs, testRebalances, testResetTargets } from './groups.ts';
 import { testMirrors } from './mirrors.ts';
@@ -80,6 +81,7 @@ describe('the web console in a browser', { skip: skipReason }, () => {
   testStoppedSearch(context);
   testBinaryValues(context);
   testExport(context);
+  testExportOutcomes(context);
   testImport(context);
   testRecordDeletion(context);
   testGroupTabs(context);

@@ -10,6 +10,7 @@ import { type HttpRoute, serveRoutes } from '../../server/http/routes.ts';
 import { ApiServer } from './api/api-server.ts';
 import { ConsoleConnection } from './api/console-connection.ts';
 import { pictureRoutes } from './api/picture/routes.ts';
+import { withExportOutcomes } from './api/records/export-outcomes.ts';
 import { recordRoutes } from './api/records/routes.ts';
 import type { Route } from './api/route.ts';
 import { schemaRoutes } from './api/schemas/routes.ts';
@@ -55,7 +56,7 @@ export const ROUTES: readonly Route[] = [
   ...brokerRoutes,
   ...topicRoutes,
   ...pictureRoutes,
-  ...recordRoutes,
+  ...withExportOutcomes(recordRoutes),
   ...schemaRoutes,
   ...groupRoutes,
   ...queueRoutes,

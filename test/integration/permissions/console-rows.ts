@@ -83,6 +83,7 @@ export const CONSOLE_ROWS: readonly ConsoleRow[] = [
   row(`GET ${ORDERS}/record?partition=0&offset=0`, READ_ORDERS),
   // The download has started when the broker denies the fetch.
   row(`GET ${ORDERS}/export`, { ...READ_ORDERS, deniedWith: 'ECONNRESET' }),
+  row('GET /api/exports/:id=mine', {}),
   row(
     'POST /api/topics/:name=scratch/records',
     { needs: ['write topic scratch'] },

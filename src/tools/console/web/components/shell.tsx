@@ -8,6 +8,7 @@ import type { Route } from '../browser/route.ts';
 import { logOut } from '../browser/session.ts';
 import { theme } from '../browser/theme.ts';
 import { Button, Segments } from './controls.tsx';
+import { ExportError } from './export-error.tsx';
 import { Icon } from './icon.tsx';
 import { Message, Notices } from './messages.tsx';
 import { SearchDialog } from './search.tsx';
@@ -70,6 +71,7 @@ export function Shell({ session, routes, children }: ShellProps) {
       {children}
       {isSearching && <SearchDialog onClose={() => setSearching(false)} />}
       <Notices />
+      <ExportError />
     </div>
   );
 }

@@ -1,17 +1,23 @@
 import { useState } from 'preact/hooks';
 import { fullPath } from '../../browser/base-path.ts';
+import { followExport, newExportId } from '../../browser/exports.ts';
 import { location } from '../../browser/location.ts';
 import { Button, Check, Segments } from '../../components/controls.tsx';
 import { Dialog } from '../../components/dialog.tsx';
 import { buildUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { recordsQuery } from './query.ts';
+import { chosenColumns } from './record-table.tsx';
 
 /** The export is streamed straight to a download, so it can be of any size. */
 export function ExportDialog({ topic, onClose }: { topic: string; onClose: () => void }) {
   const { live: _, aborted: __, keyDecoder, valueDecoder, ...filters } = recordsQuery(location.value.query);
   const hasFilters = Object.keys(filters).length > 0;
   const [format, setFormat] = useState<'jsonl' | 'csv'>('jsonl');
+  const [id] = useState(newExportId);
+  const columns = chosenColumns(location.value.query);
+  const [hasColumns, setColumns] = useState(false);
+  const isReport = format === 'csv' && hasColumns;
   const [isFiltered, setFiltered] = useState(hasFilters);
   // Exported files do not mark uncommitted records, so an import would turn them into ordinary records.
   const [hasAborted, setAborted] = useState(false);
@@ -21,9 +27,15 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
     keyDecoder,
     valueDecoder,
     format,
+    id,
+    columns: isReport ? columns.join() : undefined,
     decode: isDecoded ? '1' : undefined,
     aborted: hasAborted ? 'show' : 'hide',
   });
+  const onExport = (): void => {
+    void followExport(topic, id);
+    setTimeout(onClose);
+  };
   return (
     <Dialog label="Export records" onClose={onClose}>
       <div class="content">
@@ -37,15 +49,26 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
           ]}
           onChange={setFormat}
         />
+        {format === 'csv' &&
+          (columns.length > 0 ? (
+            <Check label="Only the fields chosen under Columns" isChecked={hasColumns} onChange={setColumns} />
+          ) : (
+            <p class="quiet">For a report with one column per field, first choose the fields under Columns.</p>
+          ))}
         {hasFilters && (
           <Check label="Only records that match the current filters" isChecked={isFiltered} onChange={setFiltered} />
         )}
         <Check label="Include records of open and aborted transactions" isChecked={hasAborted} onChange={setAborted} />
-        <Check label="Decode keys and values as on the page" isChecked={isDecoded} onChange={setDecoded} />
-        {isDecoded && <p class="quiet">Importing this file would produce JSON instead of the original bytes.</p>}
+        {!isReport && (
+          <Check label="Decode keys and values as on the page" isChecked={isDecoded} onChange={setDecoded} />
+        )}
+        {isReport && <p class="quiet">A report cannot restore the records.</p>}
+        {isDecoded && !isReport && (
+          <p class="quiet">Importing this file would produce JSON instead of the original bytes.</p>
+        )}
         <div class="actions">
           <Button onClick={onClose}>Cancel</Button>
-          <a class="button primary" href={fullPath(url)} download="" onClick={() => setTimeout(onClose)}>
+          <a class="button primary" href={fullPath(url)} download="" onClick={onExport}>
             Export
           </a>
         </div>
