@@ -17,6 +17,8 @@ export const CSV_HEADER = '\ufeffpartition,offset,timestamp,key,value,headers\r\
 const FORMULA = /^[=+\-@\t\r\n\uff1d\uff0b\uff0d\uff20]/;
 /** Spreadsheets drop leading zeros, and Excel shows and saves 12 or more digits as 1.23457E+11. */
 const FRAGILE_DIGITS = /^ *(?:0\d+|\d{12,})(?:\.\d+)? *$/;
+/** Spreadsheets save 19.90, 1e5, 50%, dates and booleans in a notation of their own. A report may accept that. */
+const REFORMATTED = /^(?!\d+$) *(?:true *|false *|[\d.,($€£][\d .,:/%()e+\-$€£]*)$/i;
 const RESERVED = /^(?:'|base64:|null$)/;
 const NEEDS_QUOTES = /[",;\r\n\t]|^\s|\s$/;
 /** Later dates need more than four digits for the year. */
@@ -49,7 +51,8 @@ export function timeCell(record: ConsumedRecord): string {
 }
 
 function bytesCell(bytes: Buffer): string {
-  if (!isUtf8(bytes)) return `base64:${bytes.toString('base64')}`;
+  // Spreadsheets drop NUL, which begins every record with a schema ID.
+  if (!isUtf8(bytes) || bytes.includes(0)) return `base64:${bytes.toString('base64')}`;
   const text = bytes.toString('utf8');
-  return RESERVED.test(text) || isChangedBySpreadsheets(text) ? `'${text}` : text;
+  return RESERVED.test(text) || REFORMATTED.test(text) || isChangedBySpreadsheets(text) ? `'${text}` : text;
 }
