@@ -89,6 +89,7 @@ system_packages() { # system_packages PACKAGE... : installs these and any missin
   local wanted=("$@")
   command -v kcat >/dev/null || wanted+=(kcat)
   command -v chromium >/dev/null || wanted+=(chromium)
+  [ -f /usr/lib/libreoffice/program/libsclo.so ] || wanted+=(libreoffice-calc)
   [ -x /usr/sbin/nginx ] || wanted+=(nginx)
   command -v openssl >/dev/null || wanted+=(openssl)
   command -v curl >/dev/null || wanted+=(curl)

@@ -69,6 +69,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'uneven-partitions': { directory: 'clients', description: 'How an idle partition affects a consumer with a backlog' },
   recovery: { directory: 'clients', description: 'Client recovery from faults, compared with KafkaJS (requires nft)' },
   serializers: { directory: 'clients', description: 'CPU time of the serializers compared with common libraries' },
+  'csv-import': { directory: 'clients', description: 'Time and memory of produce for CSV, compared with JSON lines' },
   'test-cluster': {
     directory: 'testing',
     description: 'The cost of a test with sluice/testing, compared with starting Kafka',

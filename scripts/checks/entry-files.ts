@@ -13,7 +13,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'common/records': `* compression/codec-numbers compression/codecs compression/free-output`,
   'common/schemas': `check-payloads decimal exact-json format formats framing limits mentions rules avro/avro-format
     avro/logical-types avro/types cel/condition cel/times json-schema/json-schema protobuf/generated-code
-    protobuf/model protobuf/protobuf-format protobuf/well-known`,
+    protobuf/model protobuf/protobuf-format protobuf/well-known protobuf/well-known-values avro/unions
+    json-schema/schema-node json-schema/values`,
   'common/security': `* oauth/* quotas/* sasl/* tls/certificate-authority tls/distinguished-name
     tls/principal-mapping tls/stores tls/tls-options`,
   'client/admin': `*`,
@@ -115,7 +116,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     checks/command-text checks/retention-checks checks/stuck-advice
     checks/clock-checks checks/findings checks/group-checks checks/incidents checks/queue-checks checks/tier-checks
     cluster/* field-filter/field-filter lag/blocking-transactions lag/lag-times lag/stuck-groups
-    record-text/input-record
+    record-text/csv-header record-text/csv-reader record-text/input-limits record-text/input-record record-text/until-aborted
     record-text/json-escapes record-text/json-line record-text/json-record views/group views/queue views/quotas
     views/reassignment-throughput views/reassignment-progress record-text/csv-line record-text/csv-report
     views/transaction plans/* record-text/is-text search/*`,

@@ -28,6 +28,7 @@ export const CORE: readonly string[] = [
   'test/compat/franz-go.test.ts',
   'test/compat/confluent-kafka.test.ts',
   'test/compat/kcat.test.ts',
+  'test/compat/libreoffice.test.ts',
   'test/compat/kafkajs.test.ts',
   'test/compat/kafkajs-mocks.test.ts',
   'test/compat/platformatic.test.ts',

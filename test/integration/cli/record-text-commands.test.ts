@@ -86,14 +86,6 @@ describe('produce', () => {
     assert.doesNotMatch((await sluice.run(['produce', 'legacy', '--encoding', 'cp949'], { input })).stderr, /UTF-8/);
   });
 
-  it('gives a hint for pretty-printed JSON, and none for other lines', async () => {
-    const hint = /spans several lines.*--whole.*jq -c/;
-    for (const input of ['{\n  "a": 1\n}\n', '\r\n[\r\n  1\r\n]\r\n', '[{\n"a": 1}]', '{ "a": 1,\n  "b": 2 }'])
-      assert.match((await sluice.run(['produce', 'pretty'], { input })).stderr, hint, input);
-    for (const input of ['{"a":1}\n{\n', '[INFO] one,\n', '{}\n', '[]\n'])
-      assert.doesNotMatch((await sluice.run(['produce', 'pretty'], { input })).stderr, hint, input);
-  });
-
   it('rejects a format that --whole would ignore', async () => {
     const { code, stderr } = await sluice.run(['produce', 'whole', '-w', '-f', '%v{base64}'], { input: 'YQ==' });
     assert.notEqual(code, 0);

@@ -6,11 +6,13 @@ import { Cluster } from '../../../src/client/cluster/cluster.ts';
 import { PartitionReader } from '../../../src/client/consumer/fetching/reader.ts';
 import { Kafka, logLevel } from '../../../src/client/kafkajs/index.ts';
 import { ProducerCore } from '../../../src/client/producer/producer-core.ts';
+import { CsvRows } from '../../../src/common/base/text/csv-rows.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { Client } from '../../../src/index.ts';
-import { CsvParser } from '../../../src/tools/console/api/records/csv.ts';
 import { browsedRecord } from '../../../src/tools/console/api/records/record-data.ts';
+import { readHeader } from '../../../src/tools/inspect/record-text/csv-header.ts';
 import { CSV_HEADER, csvLine } from '../../../src/tools/inspect/record-text/csv-line.ts';
+import { CLI_TERMS } from '../../../src/tools/inspect/record-text/input-record.ts';
 import { type MirrorNode, MirrorSite } from '../../harness/mirror/mirror-site.ts';
 
 const NANOSECONDS = 1_800_000_000_000_000_123n;
@@ -122,12 +124,12 @@ test('the console shows, exports and imports 64-bit values at full precision', a
   await using cluster = new Cluster({ bootstrapServers: node.address });
   const partitions = [{ topic, partition: 0 }];
   await using reader = await PartitionReader.open(cluster, { partitions, from: { offset: 0 }, until: 'end' });
-  const parser = new CsvParser();
-  parser.parse(CSV_HEADER.slice(1, -1));
+  const csv = new CsvRows();
+  const { toRecord } = readHeader(csv.add(CSV_HEADER.slice(1, -1))!, { terms: CLI_TERMS });
   for await (const record of reader) {
     const shown = browsedRecord(record, null, 100);
     assert.equal(BigInt(shown.exactTimestamp ?? shown.timestamp), TIMESTAMPS[record.offset]);
-    assert.equal(BigInt(parser.parse(csvLine(record).slice(0, -1))!.timestamp!), TIMESTAMPS[record.offset]);
+    assert.equal(BigInt(toRecord(csv.add(csvLine(record).slice(0, -1))!).timestamp!), TIMESTAMPS[record.offset]);
   }
 });
 

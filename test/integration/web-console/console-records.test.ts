@@ -83,7 +83,7 @@ describe("the console's records API", () => {
     return { records, next: end.next, events: parsed };
   };
   const importFile = (file: Buffer, format: string, topic: string) =>
-    call('POST', '/import', topic, { file, query: { format } }).response;
+    call('POST', '/import', topic, { file, query: { format, rows: 'records' } }).response;
   const exported = async (topic: string, query: object): Promise<string> =>
     textOf((await call('GET', '/export', topic, { query }).response) as Download);
   const stored = async (topic: string, skipped = 0) => {

@@ -121,8 +121,14 @@ describe('a secured console', () => {
     const file = join(home, "today's orders.jsonl");
     writeFileSync(file, '{"partition":1,"value":"imported"}\n');
     await paste(commands.createTopic({ name: '-new', partitions: 2 }));
-    await paste(commands.importRecords('-new', { file, format: 'jsonl', keepsPartitions: true })!);
+    await paste(commands.importRecords('-new', { file, format: 'jsonl', keepsPartitions: true }));
     assert.equal(await paste(commands.filterRecords('-new', { partition: '1' })), 'imported\n');
-    assert.equal(commands.importRecords('-new', { file, format: 'csv', keepsPartitions: false }), null);
+    const sheet = join(home, 'sheet.csv');
+    writeFileSync(sheet, 'key,value\na,1\n');
+    const imported = { file: sheet, keepsPartitions: false };
+    await paste(commands.createTopic({ name: 'sheet', partitions: 1 }));
+    await paste(commands.importRecords('sheet', { ...imported, format: 'csv', rows: 'objects', keyColumn: 'key' }));
+    await paste(commands.importRecords('sheet', { ...imported, format: 'lines' }));
+    assert.equal(await paste(commands.filterRecords('sheet', {})), '{"key":"a","value":"1"}\nkey,value\na,1\n');
   });
 });

@@ -37,6 +37,25 @@ test('the first row determines the separator', () => {
   assert.deepEqual(parse('sep=|\r\na,b|c'), [['a,b', 'c']]);
 });
 
+test('the most frequent separator wins, and line endings may be mixed', () => {
+  assert.deepEqual(parse('price, net;12" pipe;c\r\n1,5;"x\r\n\ny";3\n'), [
+    ['price, net', '12" pipe', 'c'],
+    ['1,5', 'x\r\n\ny', '3'],
+  ]);
+});
+
+test('a row is limited in size and in cells before it is parsed', () => {
+  const rows = () => new CsvRows({ maxRowBytes: 100_000, maxItems: 1000 });
+  assert.throws(() => rows().add(','.repeat(50_000).concat('a')), /too large/);
+  assert.throws(() => rows().add('"a'.repeat(20_000)), /too large/);
+  assert.deepEqual(rows().add(`"${'""'.repeat(20_000)}"`), ['"'.repeat(20_000)]);
+  for (const line of ['', 'a'.repeat(1000)]) {
+    const open = rows();
+    open.add('"a');
+    assert.throws(() => Array.from({ length: 2000 }, () => open.add(line)), /no closing quote/);
+  }
+});
+
 test('malformed rows are rejected', () => {
   assert.throws(() => parse('a,"b\nc,d'), /no closing quote/);
   assert.throws(() => parse('a,"b\nc,"d"'), /text after its closing quote/);

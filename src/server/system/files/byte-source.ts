@@ -2,9 +2,9 @@
 import { createReadStream, statSync } from 'node:fs';
 import { SluiceError } from '../../../common/base/errors.ts';
 
-const CHUNK_BYTES = 256 * 1024;
+export const CHUNK_BYTES = 256 * 1024;
 /** Longer lines are rejected, because such input is probably binary or uses a different delimiter. */
-const MAX_LINE_BYTES = 64 * 1024 * 1024;
+export const MAX_LINE_BYTES = 64 * 1024 * 1024;
 const NEWLINE = Buffer.from('\n');
 
 /** The path that stands for standard input or standard output, as is usual on a command line. */
@@ -44,6 +44,7 @@ export async function* readLines(
   chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
   delimiter: Buffer = NEWLINE,
   acceptsRest: (rest: Buffer) => boolean = () => true,
+  maxLineBytes = MAX_LINE_BYTES,
 ): AsyncGenerator<Buffer[], void, void> {
   const overlap = delimiter.length - 1;
   /** The chunks of an unfinished line. They are joined once, at its end: joining at every chunk takes quadratic time. */
@@ -67,9 +68,9 @@ export async function* readLines(
       tail = Buffer.concat([tail, chunk.subarray(Math.max(0, chunk.length - overlap))]);
       tail = tail.subarray(Math.max(0, tail.length - overlap));
     }
-    if (heldBytes > MAX_LINE_BYTES) {
+    if (heldBytes > maxLineBytes) {
       const remedy = 'Specify the delimiter if records do not end with a newline, or send the file as one record.';
-      throw new SluiceError('LINE_TOO_LONG', `a line is longer than ${MAX_LINE_BYTES} bytes`, { remedy });
+      throw new SluiceError('LINE_TOO_LONG', `a line is longer than ${maxLineBytes} bytes`, { remedy });
     }
   }
   const rest = Buffer.concat(held);

@@ -4,7 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { SluiceError } from '../../../common/base/errors.ts';
-import { readChunks, readLines, readWhole } from './byte-source.ts';
+import { CHUNK_BYTES, readChunks, readLines, readWhole } from './byte-source.ts';
 import { decodeText, toUtf8 } from './text-decoding.ts';
 
 /** Longer input is rejected. */
@@ -28,6 +28,9 @@ export interface LineOptions {
   readonly acceptsRest?: (rest: Buffer) => boolean;
   /** Called with the number of the first line in which a CR stays, unless there is a `delimiter`. */
   readonly onCarriageReturn?: (line: number) => void;
+  /** Leaves the CR of a CRLF in its line, because it is content inside a quoted CSV cell. */
+  readonly keepsCarriageReturns?: boolean;
+  readonly maxLineBytes?: number;
 }
 
 /**
@@ -55,9 +58,9 @@ export async function* textLines(
       yield chunk;
     }
   };
-  for await (const lines of readLines(watched(), delimiter, options.acceptsRest)) {
+  for await (const lines of readLines(watched(), delimiter, options.acceptsRest, options.maxLineBytes)) {
     // One search per chunk is cheaper than checking the end of every line.
-    if (delimiter !== undefined || !hasCarriageReturns) yield lines;
+    if (delimiter !== undefined || !hasCarriageReturns || (hasLineFeeds && options.keepsCarriageReturns)) yield lines;
     else if (hasLineFeeds) {
       const trimmed = lines.map(withoutCarriageReturn);
       const index = onCarriageReturn === undefined ? -1 : trimmed.findIndex((line) => line.includes(CARRIAGE_RETURN));
@@ -68,10 +71,16 @@ export async function* textLines(
       yield trimmed;
     } else {
       // Without LF, the only line is the whole text.
-      yield* readLines(lines, Buffer.of(CARRIAGE_RETURN));
+      yield* readLines(lines.flatMap(chunksOf), Buffer.of(CARRIAGE_RETURN));
     }
     linesBefore += lines.length;
   }
+}
+
+/** Splitting a long text at once would hold an object for each of its lines. */
+function chunksOf(text: Buffer): Buffer[] {
+  const length = Math.ceil(text.length / CHUNK_BYTES);
+  return Array.from({ length }, (_, index) => text.subarray(index * CHUNK_BYTES, (index + 1) * CHUNK_BYTES));
 }
 
 function withoutCarriageReturn(line: Buffer): Buffer {

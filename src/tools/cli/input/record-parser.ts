@@ -46,7 +46,10 @@ export function createRecordParser(options: InputOptions): RecordParser {
   }
   if (keySeparator !== undefined)
     throw new SluiceError('INVALID_ARGUMENT', 'specify either --format or --key-separator');
-  if (format === 'value') return { ...ending, parse: parseValue, namesTopics: false };
+  if (format === 'csv' && delimiter !== undefined)
+    throw invalidArgument('--delimiter', delimiter, 'the first row of a CSV file determines its separator');
+  // The CSV reader parses its rows itself.
+  if (format === 'value' || format === 'csv') return { ...ending, parse: parseValue, namesTopics: false };
   if (format === 'json') return { ...ending, parse: (line) => parseJsonRecord(line), namesTopics: false };
   if (format === 'key-value')
     throw invalidArgument('--format', format, "to read such lines, use --key-separator '\\t'");

@@ -47,7 +47,8 @@ function recordsFor(tokens: readonly string[]) {
     partition: fc.nat(1000),
     offset: fc.nat(),
     leaderEpoch: fc.nat(9),
-    timestamp: fc.integer({ min: 0, max: 4e12 }),
+    // The numbers in between are taken for seconds.
+    timestamp: fc.oneof(fc.nat(1e9 - 1), fc.integer({ min: 1e10 + 1, max: 4e12 })),
     key: bytesFor('%k'),
     value: bytesFor('%v', '%s'),
     headers: fc.array(fc.record({ key: fc.string(), value: anyBytes }), { maxLength: 2 }),

@@ -6,7 +6,7 @@ import { type Int64, parseInt64 } from '../../../common/base/bytes/int64.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { parseDate } from '../../../common/base/text/parse-date.ts';
 import { shownText } from '../../../server/system/files/text-source.ts';
-import { badInput, type InputRecord } from '../../inspect/record-text/input-record.ts';
+import { badInput, CLI_TERMS, checkMilliseconds, type InputRecord } from '../../inspect/record-text/input-record.ts';
 import { bytesFromBase64, bytesFromJson, isBlank } from '../../inspect/record-text/json-record.ts';
 import { unescaped } from '../output/record-format.ts';
 import { invalidArgument } from './arguments.ts';
@@ -88,7 +88,7 @@ function fieldOf(token: string): Field {
 /** Explains why input cannot be parsed with the template, if so. `texts` holds the text before each field. */
 function templateProblem(fields: readonly Field[], texts: readonly Buffer[], delimiter: Buffer): string | undefined {
   const parts = fields.map(({ part }) => part);
-  if (!parts.includes('value')) return 'specify value, json, or a template with %v';
+  if (!parts.includes('value')) return 'specify value, json, csv, or a template with %v';
   const repeated = parts.find((part, index) => parts.indexOf(part) !== index);
   if (repeated !== undefined) return `the ${repeated} occurs twice, but a record has only one`;
   if (texts.slice(1).some((text) => text.length === 0)) return 'put a separator between the fields';
@@ -151,6 +151,7 @@ function partitionOf(bytes: Buffer): number {
 
 function timestampOf(bytes: Buffer): Int64 {
   const text = bytes.toString();
+  checkMilliseconds(Number(text), CLI_TERMS);
   const timestamp = /^\d+$/.test(text) ? parseInt64(text) : parseDate(text);
   if (timestamp !== undefined && timestamp >= 0) return timestamp;
   throw badInput(`%T: "${shownText(bytes)}" is not a timestamp in milliseconds`);

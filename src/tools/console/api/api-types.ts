@@ -445,10 +445,15 @@ export interface ProducedRecord {
   readonly offset: string;
 }
 
-/** The response to `POST /api/topics/NAME/import?format=lines|jsonl`, whose body is the file. */
+/**
+ * The response to `POST /api/topics/NAME/import?format=lines|jsonl|csv`, whose body is the file. With the same `id`
+ * parameter, GET returns the progress of the import, and DELETE stops it.
+ */
 export interface ImportResult {
   readonly records: number;
   readonly bytes: number;
+  /** The names in the header, if the rows of a CSV file became objects. */
+  readonly columns?: readonly string[];
 }
 
 // GET /api/topics/NAME/export?format=jsonl|csv has the other parameters of RecordsQuery and responds with a file. With

@@ -39,6 +39,8 @@ interface ImportedFile {
   readonly file: string;
   readonly format: 'lines' | 'jsonl' | 'csv';
   readonly keepsPartitions: boolean;
+  readonly rows?: 'records' | 'objects';
+  readonly keyColumn?: string;
 }
 
 export class EquivalentCommands {
@@ -91,11 +93,19 @@ export class EquivalentCommands {
     return `${input(lines)} | ${this.#command('produce', topic, options)}`;
   }
 
-  /** Browsers only expose the file's name, not its directory. Returns null for CSV, which the CLI cannot read. */
-  importRecords(topic: string, { file, format, keepsPartitions }: ImportedFile): string | null {
-    if (format === 'csv') return null;
-    const json: Option[] = [['--format', 'json'], ...(keepsPartitions ? ['--keep-partitions'] : [])];
-    return this.#command('produce', [topic, file], format === 'jsonl' ? json : []);
+  /** Browsers only expose the file's name, not its directory. */
+  importRecords(topic: string, { file, format, keepsPartitions, rows, keyColumn }: ImportedFile): string {
+    const name = { lines: /\.csv$/i.test(file) ? 'value' : undefined, jsonl: 'json', csv: 'csv' }[format];
+    return this.#command(
+      'produce',
+      [topic, file],
+      [
+        ...optionIfSet('--format', name),
+        ...optionIfSet('--rows', rows),
+        ...optionIfSet('--key-column', keyColumn),
+        ...(keepsPartitions && format !== 'lines' ? ['--keep-partitions'] : []),
+      ],
+    );
   }
 
   drainBroker(id: number): string {

@@ -8,7 +8,8 @@ import { messageOf } from '../../../common/base/errors.ts';
 import { wholeNumberFromJson } from '../../../common/base/text/json-number.ts';
 import { parseDate } from '../../../common/base/text/parse-date.ts';
 import { badEncoding, shownText } from '../../../server/system/files/text-source.ts';
-import { badInput, type InputRecord } from './input-record.ts';
+import { checkJsonSize } from './input-limits.ts';
+import { badInput, CLI_TERMS, checkMilliseconds, type InputRecord, type InputTerms } from './input-record.ts';
 import { elementsOf, memberOf, membersOf } from './json-source.ts';
 
 const FIELDS = new Set(['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers']);
@@ -21,24 +22,19 @@ const LONE_SURROGATE = /\p{Cs}/u;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const ENCODING_REMEDY = 'Specify the encoding, as in --encoding windows-1252.';
-
-/**
- * Throws BAD_INPUT, or BAD_ENCODING with `encodingRemedy` if the line is not UTF-8. This runs once per record, so the
- * common path is kept short.
- */
-export function parseJsonRecord(line: Buffer, encodingRemedy: string = ENCODING_REMEDY): InputRecord {
+/** Throws BAD_INPUT or BAD_ENCODING. This runs once per record, so the common path is kept short. */
+export function parseJsonRecord(line: Buffer, terms: InputTerms = CLI_TERMS): InputRecord {
   const text = line.toString('utf8');
   if (text.includes(REPLACEMENT) && !isUtf8(line)) {
-    const record = binaryKcatRecord(line);
+    const record = binaryKcatRecord(line, terms);
     if (record !== undefined) return record;
-    throw badEncoding('a line is not UTF-8', line, encodingRemedy);
+    throw badEncoding('a line is not UTF-8', line, terms.encoding);
   }
-  const fields = parsed(text, line);
+  const fields = parsed(text, line, terms);
   if (!('value' in fields)) return kcatRecord(fields, text, 'utf8');
   for (const name in fields) {
     if (!FIELDS.has(name) && !isDecodedField(name, fields))
-      throw badInput(`unknown field "${name}": ${shownText(line)}`, FIELDS_REMEDY);
+      throw badInput(`unknown field "${name}": ${shownText(line)}`, fieldsRemedy(terms));
   }
   const { topic, partition, timestamp, key, value, headers } = fields;
   // Half of a surrogate pair cannot be encoded as UTF-8. It can only come from an escape.
@@ -55,6 +51,8 @@ export function parseJsonRecord(line: Buffer, encodingRemedy: string = ENCODING_
   if (isGiven(topic)) record.topic = topicOf(topic);
   if (isGiven(partition)) record.partition = partitionOf(partition);
   if (isGiven(timestamp) && timestamp !== NO_TIMESTAMP) record.timestamp = timestampOf(timestamp, text);
+  // An export has an offset, and its timestamps are what the topic holds.
+  if (isGiven(timestamp) && !isGiven(fields['offset'])) checkMilliseconds(Number(timestamp), terms);
   if (isGiven(headers)) record.headers = headersOf(headers, text);
   return record;
 }
@@ -65,12 +63,12 @@ function isFromKcat(fields: object): boolean {
 }
 
 /** kcat writes non-UTF-8 bytes into its strings unescaped. Latin-1 round-trips each such byte as one character. */
-function binaryKcatRecord(line: Buffer): InputRecord | undefined {
+function binaryKcatRecord(line: Buffer, terms: InputTerms): InputRecord | undefined {
   const text = line.toString('latin1');
   if (!/^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"tstype":/.test(text)) return undefined;
   // kcat escapes only control characters. Any other escape was added by an editor, which has also chosen an encoding.
   if (/\\u(?!00[0-7])/.test(text.replaceAll('\\\\', ''))) return undefined;
-  const fields = parsed(text, line);
+  const fields = parsed(text, line, terms);
   return isFromKcat(fields) ? kcatRecord(fields, text, 'latin1') : undefined;
 }
 
@@ -120,31 +118,43 @@ function isDecodedField(name: string, { decoded }: Fields): boolean {
   return name === 'decoded' && typeof decoded === 'object' && decoded !== null;
 }
 
-const FIELDS_REMEDY = `Use only ${[...FIELDS].join(', ')}. To send whole lines as values, omit --format json.`;
+function fieldsRemedy(terms: InputTerms): string {
+  return `Use only ${[...FIELDS].join(', ')}. To send whole lines as values, ${terms.lines}.`;
+}
 
-function parsed(text: string, line: Buffer): Fields {
+function parsed(text: string, line: Buffer, terms: InputTerms): Fields {
+  checkJsonSize(text);
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch (error) {
-    throw badInput(`a line is not JSON (${messageOf(error)}): ${shownText(line)}`, remedyFor(text));
+    throw badInput(`a line is not JSON (${messageOf(error)}): ${shownText(line)}`, remedyFor(text, terms));
   }
   if (typeof value === 'object' && value !== null && ('value' in value || isFromKcat(value))) return value as Fields;
-  throw badInput(`a line is not an object with a "value": ${shownText(line)}`, FIELDS_REMEDY);
+  const remedy = Array.isArray(value) ? `${ONE_PER_LINE} ${fieldsRemedy(terms)}` : fieldsRemedy(terms);
+  throw badInput(`a line is not an object with a "value": ${shownText(line)}`, remedy);
 }
 
 /** Suggests a remedy for common mistakes. */
-function remedyFor(text: string): string | undefined {
-  if (text.includes('\0')) return 'The input looks like UTF-16: add --encoding utf-16le.';
+function remedyFor(text: string, terms: InputTerms): string | undefined {
+  if (text.includes('\0')) return `The input looks like UTF-16: ${terms.utf16}.`;
   return opensJson(text) || /^\s*[[{].*,\s*$/.test(text) ? ONE_PER_LINE : undefined;
 }
 
 export const ONE_PER_LINE =
   "Put each record on its own line: jq -c . does that for objects, and jq -c '.[]' for an array.";
 
-/** Whether a line starts a multi-line JSON document, such as `{` or `[{"id": 1},`. */
+/** A longer line is not examined for pretty-printed JSON. */
+export const MAX_OPENING_LINE = 4096;
+const JSON_SCALAR = /"(?:[^"\\]|\\.)*"|-?\d[\d.e+-]*|true|false|null/gi;
+
+/** Whether a line only starts a JSON document, such as `{` or `[{"id": 1},`. A log line with stray braces does not. */
 export function opensJson(line: string): boolean {
-  return /^\s*(?:[[{]\s*)+(?:"[^"]*"\s*:.*[,[{]\s*)?$/.test(line);
+  if (line.length > MAX_OPENING_LINE) return false;
+  // Reduce each scalar to 0, and then each complete object and array, from the inside out.
+  let open = line.replace(JSON_SCALAR, '0').replace(/\s/g, '');
+  for (let before = ''; open !== before; open = open.replace(/\{(?:0:0,?)*\}|\[(?:0,?)*\]/g, '0')) before = open;
+  return /^(?:\[(?:0,)*|\{(?:0:0,)*0:)*(?:\[(?:0,)*|\{(?:0:0,)*(?:0:)?)$/.test(open);
 }
 
 function rejectLoneSurrogates(value: unknown): void {
@@ -200,6 +210,7 @@ function headersOf(headers: unknown, text: string): InputRecord['headers'] {
 
 /** Parses the headers of a record, as `jsonHeaders` writes them. Throws BAD_INPUT. */
 export function headersFromJson(text: string): InputRecord['headers'] {
+  checkJsonSize(text);
   let headers: unknown;
   try {
     headers = JSON.parse(text);
@@ -230,8 +241,9 @@ function bytesOf(value: unknown, text: string, member?: string): Buffer | null {
 
 /** Reads a key or value as `consume --format '%v{json}'` prints it. Throws BAD_INPUT or BAD_ENCODING. */
 export function bytesFromJson(json: Buffer): Buffer | null {
-  if (!isUtf8(json)) throw badEncoding('a field is not UTF-8', json, ENCODING_REMEDY);
+  if (!isUtf8(json)) throw badEncoding('a field is not UTF-8', json, CLI_TERMS.encoding);
   const text = json.toString();
+  checkJsonSize(text);
   let value: unknown;
   try {
     value = JSON.parse(text);

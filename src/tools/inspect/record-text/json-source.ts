@@ -1,7 +1,7 @@
 /**
  * Returns parts of a JSON text exactly as they are written. `JSON.parse` loses information: it rounds large integers, drops
  * zeros after a decimal point, reorders members with numeric names and keeps only the last member with a name. All functions
- * expect valid JSON.
+ * except `measureJson` expect valid JSON.
  */
 
 const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
@@ -47,6 +47,20 @@ export function elementsOf(text: string): string[] {
     at = startOfItem(text, end);
   }
   return elements;
+}
+
+/** Returns the nesting depth of any text, and roughly how many objects parsing it would allocate. */
+export function measureJson(text: string): { readonly depth: number; readonly items: number } {
+  let [level, depth, items] = [0, 0, 0];
+  for (let at = 0; at < text.length; ) {
+    const code = text.charCodeAt(at);
+    if (code === OPEN_OBJECT || code === OPEN_ARRAY) depth = Math.max(depth, ++level);
+    else if (code === CLOSE_OBJECT || code === CLOSE_ARRAY) level--;
+    if (code === OPEN_OBJECT || code === OPEN_ARRAY || code === COMMA || code === COLON) items++;
+    // An unterminated string ends at 0.
+    at = code === QUOTE ? endOfString(text, at) || text.length : at + 1;
+  }
+  return { depth, items };
 }
 
 const startOfItem = (text: string, from: number): number => skip(text, from, COMMA);

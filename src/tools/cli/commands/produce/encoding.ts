@@ -6,12 +6,15 @@ import { PartEncoder } from '../../../../client/schemas/record-encoder.ts';
 import { isNotFound } from '../../../../client/schemas/registry-errors.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { visibleLines } from '../../../../common/base/text/visible-text.ts';
+import type { CellTypes } from '../../../inspect/record-text/csv-header.ts';
+import { checkJsonSize } from '../../../inspect/record-text/input-limits.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { requireRegistry } from '../../connection/open-registry.ts';
 import { wholeNumber } from '../../input/arguments.ts';
 import { readSchemaFiles } from '../../input/schema-files.ts';
 import { printMessage } from '../../output/output.ts';
 import { parseVersion } from '../schemas/versions.ts';
+import { cellTypes } from './cell-types.ts';
 
 export interface EncodingOptions extends RegistryFlags {
   readonly schema?: string;
@@ -25,17 +28,18 @@ export interface EncodingOptions extends RegistryFlags {
 
 type Part = 'key' | 'value';
 
-/** Returns a function that encodes a record, and throws SERIALIZATION_FAILED. */
-export async function openEncoding(
-  cluster: Cluster,
-  topic: string,
-  options: EncodingOptions,
-): Promise<(record: ProducerRecord) => ProducerRecord> {
+interface Encoding {
+  /** Throws SERIALIZATION_FAILED. */
+  readonly encode: (record: ProducerRecord) => ProducerRecord;
+  readonly types: CellTypes;
+}
+
+export async function openEncoding(cluster: Cluster, topic: string, options: EncodingOptions): Promise<Encoding> {
   const encoders = {
     key: await openPart('key', cluster, topic, options),
     value: await openPart('value', cluster, topic, options),
   };
-  return (record) => {
+  const encode = (record: ProducerRecord): ProducerRecord => {
     const encoded = { ...record };
     for (const part of ['key', 'value'] as const) {
       const [encoder, content] = [encoders[part], record[part]];
@@ -45,6 +49,7 @@ export async function openEncoding(
     }
     return encoded;
   };
+  return { encode, types: cellTypes(encoders.key, encoders.value) };
 }
 
 /** Undefined if the options name no schema for this part. */
@@ -93,6 +98,7 @@ function encodePart(encoder: PartEncoder, part: Part, content: Uint8Array | stri
     throw new SluiceError('SERIALIZATION_FAILED', `the ${part} is not JSON in UTF-8`, { remedy });
   }
   const text = typeof content === 'string' ? content : Buffer.from(content).toString();
+  checkJsonSize(text);
   try {
     return encoder.encodeText(text.replace(/^\ufeff/, ''));
   } catch (cause) {

@@ -1,6 +1,5 @@
 /** Sends the lines of files as records. On failure, reports how many records were sent. */
 
-import { isUtf8 } from 'node:buffer';
 import { allowRecordsUpTo } from '../../../../client/producer/options.ts';
 import type { PARTITIONERS } from '../../../../client/producer/partitioner.ts';
 import { ProducerCore, type ProducerTotals, type Receipt } from '../../../../client/producer/producer-core.ts';
@@ -9,34 +8,42 @@ import { systemClock } from '../../../../common/base/clock.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { onAbort } from '../../../../common/base/scheduling/waiting.ts';
 import { stringifyWithBigints } from '../../../../common/base/text/json-number.ts';
-import type { Timestamp } from '../../../../common/base/units.ts';
 import { OutputClosedError } from '../../../../server/system/files/byte-sink.ts';
-import { knownLength, readWhole, STANDARD_STREAM } from '../../../../server/system/files/byte-source.ts';
-import { type LineOptions, readTextLines } from '../../../../server/system/files/text-source.ts';
+import { knownLength, STANDARD_STREAM } from '../../../../server/system/files/byte-source.ts';
+import type { CellTypes } from '../../../inspect/record-text/csv-header.ts';
 import type { InputRecord } from '../../../inspect/record-text/input-record.ts';
-import { isBlank, ONE_PER_LINE, opensJson } from '../../../inspect/record-text/json-record.ts';
+import { isBlank } from '../../../inspect/record-text/json-record.ts';
+import { untilAborted } from '../../../inspect/record-text/until-aborted.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { reportRetries } from '../../connection/retry-messages.ts';
 import { waitForTopic } from '../../connection/wait-for-topic.ts';
 import { byteCount, keyAndValue, wholeNumber } from '../../input/arguments.ts';
 import { unreadableFile } from '../../input/input-file.ts';
 import { type BatchOptions, parseAcks } from '../../input/producer-options.ts';
-import { createRecordParser, type InputOptions, type RecordParser } from '../../input/record-parser.ts';
+import { createRecordParser, type RecordParser } from '../../input/record-parser.ts';
 import { duration } from '../../input/times.ts';
 import { printJson, printMessage, printWarning } from '../../output/output.ts';
 import { formatBytes, formatCount, formatCounted, type Progress, startProgress } from '../../output/progress.ts';
 import { ignoreClosedOutput, RecordWriter } from '../../output/record-writer.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import type { EncodingOptions } from './encoding.ts';
+import {
+  checkFileTypes,
+  type InputPosition,
+  locationOf,
+  type Piece,
+  type Pieces,
+  type ReadOptions,
+  readPieces,
+} from './read-input.ts';
 
-export interface ProduceOptions extends EncodingOptions, InputOptions, BatchOptions {
+export interface ProduceOptions extends EncodingOptions, ReadOptions, BatchOptions {
   readonly partition?: string;
   readonly keepPartitions: boolean;
   readonly partitioner: (typeof PARTITIONERS)[number];
   readonly key?: string;
   readonly header: readonly string[];
   readonly tombstones: boolean;
-  readonly whole: boolean;
   readonly report: boolean;
   readonly transactionalId?: string;
   readonly transactionTimeout: string;
@@ -46,13 +53,6 @@ export interface ProduceOptions extends EncodingOptions, InputOptions, BatchOpti
  * High enough that the topic's max.message.bytes is the effective limit, so that the broker's error names that limit.
  */
 const MAX_REQUEST_BYTES = 64 * 1024 * 1024;
-/** Timestamps in this range are probably in seconds (2001 to 2286): in milliseconds they would be in early 1970. */
-const MIN_SECONDS = 1e9;
-const MAX_SECONDS = 1e10;
-/** A longer first line is not examined for pretty-printed JSON. */
-const MAX_OPENING_LINE_BYTES = 4096;
-/** Only the first lines of a file are checked for UTF-8, so that the check does not lower throughput. */
-const MAX_ENCODING_CHECK_LINES = 1000;
 /** Limits the records that are waiting for an acknowledgment before they can be reported. */
 const MAX_PENDING_REPORTS = 10_000;
 
@@ -66,25 +66,29 @@ export async function produceFiles(topic: string, files: readonly string[], opti
       '--format, --key-separator, --delimiter and --encoding cannot be combined with --whole, which sends files byte for byte',
     );
   }
+  if (options.format !== 'csv' && (options.keyColumn ?? options.rows) !== undefined)
+    throw new SluiceError('INVALID_ARGUMENT', '--key-column and --rows need --format csv');
   const parser = createRecordParser(options);
   const isEncoded = usesSchemas(options);
   const readPlain = recordReader(topic, parser, options);
   const length = totalLength(paths);
-  const onFirstLine = hasFields || parser.isDelimiterExact ? undefined : splitJsonWarner();
+  await checkFileTypes(paths, parser, options);
   const isCheckable = length !== undefined && !options.whole;
   if (isCheckable && hasFields && !isEncoded) await checkPieces(readPieces(paths, parser, options), readPlain);
   const progress = startProgress(length, systemClock);
   const timeoutMs = options.timeout === undefined ? undefined : duration('--timeout', options.timeout);
   await using cluster = await openCluster(options, 'sluice-produce');
   let readRecord = readPlain;
+  let types: CellTypes | undefined;
   if (isEncoded) {
-    const { openEncoding } = await import('./encoding.ts');
-    const encode = await openEncoding(cluster, topic, options);
+    const encoding = await (await import('./encoding.ts')).openEncoding(cluster, topic, options);
+    types = encoding.types;
     readRecord = (piece) => {
-      const record = isBlank(piece) && !options.tombstones && !options.whole ? undefined : readPlain(piece);
-      return record && encode(record);
+      const isSkipped = Buffer.isBuffer(piece) && isBlank(piece) && !options.tombstones && !options.whole;
+      const record = isSkipped ? undefined : readPlain(piece);
+      return record && encoding.encode(record);
     };
-    if (isCheckable) await checkPieces(readPieces(paths, parser, options, { onFirstLine }), readRecord);
+    if (isCheckable) await checkPieces(readPieces(paths, parser, options, { types }), readRecord);
   }
   // If the lines name their topics, this one need not exist.
   if (!parser.namesTopics) await waitForTopic(cluster, topic, options);
@@ -110,10 +114,7 @@ export async function produceFiles(topic: string, files: readonly string[], opti
   try {
     const reporter = options.report ? new Reporter(producer, options.json) : undefined;
     if (reporter !== undefined) onAbort(reporter.failed, () => interruption.abort(reporter.failed.reason));
-    const mayBeBinary = parser.isDelimiterExact || options.format === 'json';
-    const onInvalidUtf8 = mayBeBinary ? undefined : warnAboutEncoding;
-    const warnings = { onFirstLine, onInvalidUtf8, onCarriageReturn: warnAboutCarriageReturn };
-    const input = untilAborted(readPieces(paths, parser, options, warnings), interruption.signal);
+    const input = untilAborted(readPieces(paths, parser, options, { isSending: true, types }), interruption.signal);
     const context = { producer, isTransactional, reporter, readRecord, progress };
     const send = (): ReturnType<typeof sendPieces> => sendPieces(input, context);
     sent = isTransactional ? await producer.transactions.run(send) : await send();
@@ -167,30 +168,11 @@ async function checkPieces(input: AsyncIterable<Pieces>, readRecord: SendContext
   }
 }
 
-/** Rejects with the signal's reason when it is aborted, even while a read waits for input. */
-async function* untilAborted<Item>(items: AsyncGenerator<Item>, signal: AbortSignal): AsyncGenerator<Item> {
-  let abort = (): void => undefined;
-  signal.addEventListener('abort', () => abort());
-  try {
-    for (;;) {
-      const next = await new Promise<IteratorResult<Item>>((resolve, reject) => {
-        abort = () => reject(signal.reason);
-        if (signal.aborted) abort();
-        else items.next().then(resolve, reject);
-      });
-      if (next.done === true) return;
-      yield next.value;
-    }
-  } finally {
-    items.return(undefined).catch(() => undefined);
-  }
-}
-
 interface SendContext {
   readonly producer: ProducerCore;
   readonly isTransactional: boolean;
   readonly reporter: Reporter | undefined;
-  readonly readRecord: (piece: Buffer) => ProducerRecord | undefined;
+  readonly readRecord: (piece: Piece) => ProducerRecord | undefined;
   readonly progress: Progress;
 }
 
@@ -211,11 +193,11 @@ async function sendPieces(
         try {
           const record = readRecord(piece);
           if (record === undefined) continue;
-          records++;
           if (reporter !== undefined) await reporter.send(record);
           else hasCapacity = producer.write(record);
+          records++;
         } catch (error) {
-          throw placeOf === undefined ? error : withLineNumber(placeOf(at), error, isTransactional);
+          throw placeOf === undefined ? error : withLineNumber(placeOf(at), error, !isTransactional && records > 0);
         }
         if (!hasCapacity) await producer.drained();
       }
@@ -242,16 +224,12 @@ async function settled(promise: Promise<void> | undefined): Promise<unknown> {
 }
 
 /** Adds the line to an error, so that the user can correct it and send the rest. */
-function withLineNumber(position: InputPosition, error: unknown, isTransactional: boolean): SluiceError {
+function withLineNumber(position: InputPosition, error: unknown, isPartlySent: boolean): SluiceError {
   const { line } = position;
   const next =
-    line === 1 || isTransactional ? '' : ` Then resume from line ${line}: the earlier lines were already sent.`;
+    line === 1 || !isPartlySent ? '' : ` Then resume from line ${line}: the earlier lines were already sent.`;
   const remedy = error instanceof SluiceError ? `${error.remedy ?? ''}${next}`.trim() || undefined : undefined;
   return withMessage(error, `${locationOf(position)}: ${messageOf(error)}`, remedy);
-}
-
-function locationOf({ line, path }: InputPosition): string {
-  return path === STANDARD_STREAM ? `line ${line}` : `${path}:${line}`;
 }
 
 /** Adds the number of sent records to an error: sending the whole input again would duplicate them. */
@@ -273,107 +251,6 @@ function withMessage(error: unknown, message: string, remedy?: string): SluiceEr
     return new SluiceError(code, message, { remedy: remedy ?? error.remedy, retriable, cause: error });
   }
   return new SluiceError('UNEXPECTED', message, { cause: error });
-}
-
-interface InputPosition {
-  readonly path: string;
-  /** The first line is 1. */
-  readonly line: number;
-}
-
-interface Pieces {
-  /** Each piece is one record. */
-  readonly pieces: readonly Buffer[];
-  /** The number of input bytes consumed, including delimiters. */
-  readonly length: number;
-  /** Maps a 1-based piece number to its line. Undefined if a whole file is one record. */
-  readonly placeOf: ((piece: number) => InputPosition) | undefined;
-}
-
-interface InputWarnings {
-  /** Called with the first non-blank line of each file. */
-  readonly onFirstLine?: (line: Buffer, position: InputPosition) => void;
-  /** Called at most once for each file. */
-  readonly onInvalidUtf8?: (position: InputPosition) => void;
-  readonly onCarriageReturn?: (position: InputPosition) => void;
-}
-
-async function* readPieces(
-  paths: readonly string[],
-  parser: RecordParser,
-  options: ProduceOptions,
-  { onCarriageReturn, ...warnings }: InputWarnings = {},
-): AsyncGenerator<Pieces> {
-  for (const path of paths) {
-    try {
-      if (options.whole) {
-        const content = await readWhole(path, MAX_REQUEST_BYTES);
-        yield { pieces: [content], length: content.length, placeOf: undefined };
-      } else
-        yield* readLinePieces(
-          path,
-          parser,
-          {
-            encoding: options.encoding,
-            onCarriageReturn: onCarriageReturn && ((line) => onCarriageReturn({ path, line })),
-          },
-          warnings,
-        );
-    } catch (error) {
-      throw error instanceof SluiceError ? error : unreadableFile(path, error);
-    }
-  }
-}
-
-async function* readLinePieces(
-  path: string,
-  { delimiter, isDelimiterExact, acceptsRest }: RecordParser,
-  options: LineOptions,
-  { onFirstLine, onInvalidUtf8 }: InputWarnings,
-): AsyncGenerator<Pieces> {
-  let linesBefore = 0;
-  let awaitsFirstLine = onFirstLine !== undefined;
-  let linesToCheck = onInvalidUtf8 === undefined ? 0 : MAX_ENCODING_CHECK_LINES;
-  const lineOptions = { delimiter: isDelimiterExact ? delimiter : undefined, acceptsRest, ...options };
-  for await (const pieces of readTextLines(path, lineOptions)) {
-    const length = pieces.reduce((sum, piece) => sum + piece.length + delimiter.length, 0);
-    const firstLine = linesBefore;
-    const first = awaitsFirstLine ? pieces.findIndex((piece) => !isBlank(piece)) : -1;
-    if (first !== -1) {
-      awaitsFirstLine = false;
-      onFirstLine?.(pieces[first]!, { path, line: firstLine + first + 1 });
-    }
-    const invalid = pieces.slice(0, linesToCheck).findIndex((piece) => !isUtf8(piece));
-    if (invalid !== -1) onInvalidUtf8?.({ path, line: firstLine + invalid + 1 });
-    linesToCheck = invalid === -1 ? Math.max(0, linesToCheck - pieces.length) : 0;
-    yield { pieces, length, placeOf: (piece) => ({ path, line: firstLine + piece }) };
-    linesBefore += pieces.length;
-  }
-}
-
-/** Warns once if the input looks like pretty-printed JSON, whose individual lines are not records. */
-function splitJsonWarner(): InputWarnings['onFirstLine'] {
-  let hasWarned = false;
-  return (line, position) => {
-    if (hasWarned || line.length > MAX_OPENING_LINE_BYTES || !opensJson(line.toString())) return;
-    hasWarned = true;
-    printMessage(
-      `${locationOf(position)}: this looks like JSON that spans several lines, but each line becomes a record. ` +
-        `To send it as one record, add --whole. ${ONE_PER_LINE}`,
-    );
-  };
-}
-
-function warnAboutEncoding(position: InputPosition): void {
-  printMessage(
-    `${locationOf(position)}: this is not UTF-8, and is sent byte for byte. ` +
-      'To convert text, add --encoding with its encoding, such as windows-1252 or cp949.',
-  );
-}
-
-/** A CR may be content, as in a logged progress bar, or a line ending written by another program. */
-function warnAboutCarriageReturn(position: InputPosition): void {
-  printMessage(`${locationOf(position)}: a CR is sent as part of the record, because other lines end with LF`);
 }
 
 /** Undefined if a path is a pipe or a device. */
@@ -398,22 +275,13 @@ function recordReader(
   topic: string,
   parser: RecordParser,
   options: ProduceOptions,
-): (piece: Buffer) => ProducerRecord | undefined {
+): (piece: Piece) => ProducerRecord | undefined {
   const fixedPartition = options.partition === undefined ? undefined : wholeNumber('--partition', options.partition);
   const headers = options.header.map((text) => {
     const [key, value] = keyAndValue('--header', text);
     return { key, value };
   });
-  const keepsPartitions = options.keepPartitions || options.format !== 'json';
-  let hasWarned = false;
-  const warnAboutSeconds = (timestamp: Timestamp): void => {
-    if (hasWarned || timestamp < MIN_SECONDS || timestamp > MAX_SECONDS) return;
-    hasWarned = true;
-    const [asMs, asSeconds] = [timestamp, timestamp * 1000].map((ms) => new Date(ms).toISOString());
-    printMessage(
-      `timestamp ${timestamp} is sent as ${asMs}, because timestamps are in milliseconds. For ${asSeconds}, append 000`,
-    );
-  };
+  const keepsPartitions = options.keepPartitions || (options.format !== 'json' && options.format !== 'csv');
   const finish = ({ key, value, ...rest }: InputRecord): ProducerRecord => ({
     // The topic in a line of `consume --json` is the one that the record was read from.
     topic: options.format === 'json' ? topic : (rest.topic ?? topic),
@@ -423,11 +291,10 @@ function recordReader(
     headers: rest.headers === undefined ? headers : [...rest.headers, ...headers],
     timestamp: rest.timestamp,
   });
-  if (options.whole) return (value) => finish({ value });
   return (piece) => {
-    let record: InputRecord;
+    if (!Buffer.isBuffer(piece)) return finish(piece.read());
     try {
-      record = parser.parse(piece);
+      return finish(parser.parse(piece));
     } catch (error) {
       if (isBlank(piece)) return undefined;
       if (!piece.includes(0) || options.encoding !== undefined || options.format === 'json') throw error;
@@ -435,8 +302,6 @@ function recordReader(
         'If the input is UTF-16 without a byte-order mark, add --encoding utf-16le or --encoding utf-16be.';
       throw withMessage(error, `${messageOf(error)} (it contains NUL bytes)`, remedy);
     }
-    if (typeof record.timestamp === 'number') warnAboutSeconds(record.timestamp);
-    return finish(record);
   };
 }
 

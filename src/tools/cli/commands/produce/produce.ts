@@ -12,10 +12,17 @@ By default, each line is the value of a record without a key. Other formats:
   --format '%k %v\\n'      a template: %k key, %v value, %t topic, %p partition, %T timestamp, with text between them
   --format '%v{base64}'   keys and values can be {base64}, {hex} or {json}, and timestamps {s} or {iso}
   --format json           each line is a JSON object as \`consume --json\` or \`kcat -J\` prints it; only "value" is required
+  --format csv            each row is a JSON object whose names come from the header; an export restores its records
   --whole                 each file is one record
 
+A .csv file and JSON that spans several lines are rejected unless you choose a format. --format value sends their lines.
+A timestamp that seems to be in seconds is rejected, unless the record also has an offset.
+
+CSV cells stay strings, unless a schema gives the field another type. The separator can be a comma, semicolon or tab.
+A header with "value" and only some of the other columns of an export needs --rows records or --rows objects.
+
 Lines end with LF or CRLF, or with CR if there is no LF. With --delimiter '\\n' only LF ends a line, and any CR is part of the value.
-Files with keys, templates or JSON are fully validated before anything is sent; standard input is sent as it arrives.
+Files with keys, templates, JSON or CSV are fully validated before anything is sent; standard input is sent as it arrives.
 Input is sent byte for byte, except that a byte-order mark is dropped and UTF-16 with such a mark is converted to UTF-8.
 
 A tombstone deletes a key only in its own partition. If kcat or another librdkafka client wrote the key with its default
@@ -27,7 +34,8 @@ SUBJECT:3 for another subject, or id:17. Records encoded with --schema-file carr
 Examples:
   sluice produce logs /var/log/syslog --compression zstd
   printf 'a:1\\nb:2\\n' | sluice produce orders --key-separator :
-  sluice produce orders orders.csv --transactional-id import    consumers with read_committed see all lines or none
+  sluice produce orders orders.csv --format csv --key-column order_id
+  sluice produce orders orders.txt --transactional-id import    consumers with read_committed see all lines or none
   sluice produce orders orders.jsonl --schema latest
   sluice consume orders --offset :end --json | sluice produce orders-copy --format json`;
 
@@ -37,13 +45,20 @@ export function addProduceCommand(program: Command): void {
       .command('produce')
       .argument('<topic>', 'topic to send to')
       .argument('[files...]', 'input files; omit or use - to read standard input')
-      .description('produce one record for each line read from files or standard input'),
+      .description('produce one record for each line or CSV row read from files or standard input'),
   )
     .option(
       '-K, --key-separator <text>',
       'separator between the key and value in each line (default: records have no key)',
     )
-    .option('-f, --format <format>', "input format: value, json, or a template such as '%k %v\\n'")
+    .option('-f, --format <format>', "input format: value, json, csv, or a template such as '%k %v\\n'")
+    .option('--key-column <name>', 'with --format csv, the column that holds the key (default: records have no key)')
+    .addOption(
+      new Option('--rows <kind>', 'with --format csv, what the rows are (default: the header decides)').choices([
+        'records',
+        'objects',
+      ]),
+    )
     .option('-D, --delimiter <text>', 'record delimiter to use instead of a newline, such as \\0')
     .option(
       '--encoding <name>',
@@ -56,7 +71,7 @@ export function addProduceCommand(program: Command): void {
     .option('-p, --partition <number>', 'send all records to this partition')
     .option(
       '--keep-partitions',
-      'with --format json, send each record to the partition specified in its JSON object',
+      'with --format json or csv, send each record to the partition that the input specifies',
       false,
     )
     .addOption(

@@ -5,113 +5,213 @@ import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { allowRecordsUpTo } from '../../../../client/producer/options.ts';
 import { ProducerCore } from '../../../../client/producer/producer-core.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
+import { clipText } from '../../../../common/base/text/clip-text.ts';
+import { formatCount, formatCounted } from '../../../../common/base/text/quantities.ts';
 import { notText } from '../../../../server/system/files/text-decoding.ts';
 import { badEncoding, textLines } from '../../../../server/system/files/text-source.ts';
-import { badInput, type InputRecord } from '../../../inspect/record-text/input-record.ts';
+import type { CsvHeader, CsvOptions } from '../../../inspect/record-text/csv-header.ts';
+import { readCsv } from '../../../inspect/record-text/csv-reader.ts';
+import { inputLimits } from '../../../inspect/record-text/input-limits.ts';
+import {
+  badInput,
+  failedRow,
+  type InputRecord,
+  type InputRow,
+  type InputTerms,
+  isLineTooLong,
+} from '../../../inspect/record-text/input-record.ts';
 import { isBlank, parseJsonRecord } from '../../../inspect/record-text/json-record.ts';
+import { untilAborted } from '../../../inspect/record-text/until-aborted.ts';
 import type { ImportResult } from '../api-types.ts';
-import { CsvParser } from './csv.ts';
 import { MAX_REQUEST_BYTES } from './produce-records.ts';
 
 export const IMPORT_FORMATS = ['lines', 'jsonl', 'csv'] as const;
-export type ImportFormat = (typeof IMPORT_FORMATS)[number];
 
-export interface ImportOptions {
+export interface ImportOptions extends Pick<CsvOptions, 'rows' | 'keyColumn'> {
   readonly topic: string;
-  readonly format: ImportFormat;
+  readonly format: (typeof IMPORT_FORMATS)[number];
   /** Whether to use the partitions given in the file. Otherwise records are partitioned by key. */
   readonly keepsPartitions: boolean;
 }
 
-const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
+/** Buffered records are still written after a stop or a rejection, so the buffer is small. */
+const MAX_BUFFERED_BYTES = 1024 * 1024;
 const BATCH_BYTES = 128 * 1024;
 const CARRIAGE_RETURN = 0x0d;
-const ENCODING_REMEDY = 'Save the file as UTF-8.';
+/** A page that cancels also closes its upload, and either may arrive first. */
+const STOPPED = 'the import stopped early';
+const TERMS: InputTerms = {
+  encoding: 'Save the file as UTF-8.',
+  utf16: 'save the file as UTF-8',
+  lines: 'choose the format Lines',
+  records: 'set Rows to "Exported records"',
+  objects: 'set Rows to "JSON objects"',
+  keyColumn: 'Key column',
+  seconds: 'in milliseconds',
+};
 
-/** On failure, the error reports the line of the first bad record and how many records were sent before it. */
-export async function importRecords(
-  cluster: Cluster,
-  file: AsyncIterable<Buffer>,
-  options: ImportOptions,
-): Promise<ImportResult> {
-  const { topic, format, keepsPartitions } = options;
-  await using producer = new ProducerCore(cluster, {
-    createTopics: false,
-    bufferBytes: MAX_BUFFERED_BYTES,
-    batchBytes: BATCH_BYTES,
-    ...allowRecordsUpTo(MAX_REQUEST_BYTES),
-  });
-  const result = { records: 0, bytes: 0 };
-  const position = { line: 0 };
-  const count = async function* (): AsyncGenerator<Buffer, void, void> {
-    for await (const chunk of file) {
-      result.bytes += chunk.length;
-      yield chunk;
+interface Failure {
+  readonly error: unknown;
+  /** Undefined if no line is at fault, because the import was stopped or interrupted. */
+  readonly line?: number;
+  readonly recordsBefore: number;
+}
+
+/** One running or finished import. It stops reading at the first line that is invalid or that the broker rejects. */
+export class RecordImport {
+  /** Settles when every record that was read is acknowledged or has failed. An error says what was written. */
+  readonly outcome: Promise<ImportResult>;
+  readonly #stop = new AbortController();
+  #bytes = 0;
+  #columns: readonly string[] | undefined;
+  #submitted = 0;
+  #written = 0;
+  #lastWrittenLine = 0;
+  /** Whether a record has timed out, and may have been written nevertheless. */
+  #isUncertain = false;
+  /** The earliest in the file. Partitions report their failures in any order. */
+  #failure: Failure | undefined;
+
+  constructor(cluster: Cluster, file: AsyncIterable<Buffer>, options: ImportOptions) {
+    this.outcome = this.#run(cluster, file, options);
+  }
+
+  get progress(): ImportResult {
+    return { records: this.#written, bytes: this.#bytes, ...(this.#columns && { columns: this.#columns }) };
+  }
+
+  stop(): void {
+    this.#stop.abort(new SluiceError('INTERRUPTED', STOPPED));
+  }
+
+  async #run(cluster: Cluster, file: AsyncIterable<Buffer>, options: ImportOptions): Promise<ImportResult> {
+    await cluster.topic(options.topic);
+    const producer = new ProducerCore(cluster, {
+      createTopics: false,
+      bufferBytes: MAX_BUFFERED_BYTES,
+      batchBytes: BATCH_BYTES,
+      ...allowRecordsUpTo(MAX_REQUEST_BYTES),
+    });
+    const chunks = untilAborted(this.#counted(file), this.#stop.signal);
+    const onHeader = ({ kind, names }: CsvHeader): void => {
+      if (kind === 'objects') this.#columns = names.map(clipText);
+    };
+    const isCsv = options.format === 'csv';
+    const input = isCsv ? readCsv(chunks, { ...options, terms: TERMS, onHeader }) : readLines(chunks, options);
+    try {
+      for await (const { rows } of input) {
+        for (const row of rows) {
+          if (!this.#write(producer, row, options)) await producer.drained();
+          this.#stop.signal.throwIfAborted();
+        }
+      }
+    } catch (error) {
+      this.#fail({ error, recordsBefore: this.#submitted });
     }
-  };
-  try {
-    for await (const record of readRecords(count(), format, position)) {
-      const partition = keepsPartitions ? record.partition : undefined;
-      const hasCapacity = producer.write({ ...record, topic, partition });
-      result.records++;
-      if (!hasCapacity) await producer.drained();
+    await producer.close();
+    if (this.#failure !== undefined) throw this.#explain(this.#failure, isCsv);
+    return this.progress;
+  }
+
+  async *#counted(file: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, void> {
+    try {
+      for await (const chunk of file) {
+        this.#bytes += chunk.length;
+        yield chunk;
+      }
+    } catch (cause) {
+      throw new SluiceError('INTERRUPTED', STOPPED, { cause });
     }
-    position.line = 0;
-    await producer.flush();
-    return result;
-  } catch (error) {
-    await producer.flush().catch(() => undefined);
-    throw withPosition(error, position.line, producer.totals.acknowledgedRecords);
+  }
+
+  /** Returns false if the buffer is full. */
+  #write(producer: ProducerCore, { line, read }: InputRow, { topic, keepsPartitions }: ImportOptions): boolean {
+    const recordsBefore = this.#submitted;
+    try {
+      const { key, value, headers, timestamp, partition } = read();
+      const record = { topic, key, value, headers, timestamp, partition: keepsPartitions ? partition : undefined };
+      const hasCapacity = producer.write(record, this.#onDelivery(line, recordsBefore));
+      this.#submitted++;
+      return hasCapacity;
+    } catch (error) {
+      this.#fail({ error, line, recordsBefore });
+      return true;
+    }
+  }
+
+  /** A method of its own, so that the callback does not keep the row in memory. */
+  #onDelivery(line: number, recordsBefore: number): (error: SluiceError | undefined) => void {
+    return (error) => {
+      if (error === undefined) {
+        this.#written++;
+        this.#lastWrittenLine = Math.max(this.#lastWrittenLine, line);
+      } else {
+        this.#isUncertain ||= error.code === 'DELIVERY_TIMED_OUT' || error.code === 'CLIENT_CLOSED';
+        this.#fail({ error, line, recordsBefore });
+      }
+    };
+  }
+
+  #fail(failure: Failure): void {
+    if (failure.recordsBefore < (this.#failure?.recordsBefore ?? Infinity)) this.#failure = failure;
+    this.#stop.abort(failure.error);
+  }
+
+  #explain({ error, line, recordsBefore }: Failure, isCsv: boolean): SluiceError {
+    const [written, last] = [this.#written, this.#lastWrittenLine];
+    const later = written - recordsBefore;
+    // The broker names the record's position in its batch.
+    const cause = messageOf(error).replace(/\brecord \d+: /, '');
+    const partly = written === 0 ? '' : ', so only part of the file was written';
+    const count =
+      written === 0 ? 'no records were' : `${formatCounted(written, 'record')} ${written === 1 ? 'was' : 'were'}`;
+    const after = later === 0 ? '' : `, including ${formatCount(later)} from later lines, up to line ${last}`;
+    const doubt = this.#isUncertain ? '; others may have been written without an acknowledgment' : '';
+    const message = `${line === undefined ? cause + partly : `line ${line}: ${cause}`} (${count} sent${after}${doubt})`;
+    const known = error instanceof SluiceError ? error : undefined;
+    const start = line === undefined ? `after the record on line ${last}` : `at line ${line}`;
+    const next =
+      later > 0 || this.#isUncertain
+        ? 'Check the topic before you import these lines again, to avoid duplicates.'
+        : `To avoid duplicates, import only ${isCsv ? 'the header and ' : ''}the rest, starting ${start}.`;
+    const fix = known?.code === 'BAD_ENCODING' ? TERMS.encoding : (known?.remedy ?? '');
+    const remedy = `${fix} ${written > 0 || this.#isUncertain ? next : ''}`.trim() || undefined;
+    return new SluiceError(known?.code ?? 'UNEXPECTED', message, { remedy, cause: error });
   }
 }
 
-/** Sets `position.line` to the first line of the record that is being parsed or sent. */
-async function* readRecords(
-  file: AsyncIterable<Buffer>,
-  format: ImportFormat,
-  position: { line: number },
-): AsyncGenerator<InputRecord, void, void> {
-  const csv = format === 'csv' ? new CsvParser() : undefined;
-  // Split only on LF, because CSV cells may contain both LF and CRLF.
-  const delimiter = csv === undefined ? undefined : Buffer.from('\n');
-  let count = 0;
+/** Yields the lines of each chunk, except blank ones. */
+async function* readLines(
+  chunks: AsyncIterable<Buffer>,
+  { format }: ImportOptions,
+): AsyncGenerator<{ readonly rows: readonly InputRow[] }, void, void> {
+  const parse = format === 'jsonl' ? (line: Buffer) => parseJsonRecord(line, TERMS) : parseValue;
+  let line = 0;
   let hasText = false;
-  for await (const lines of textLines(file, { delimiter })) {
-    for (const line of lines) {
-      count++;
-      if (csv?.rows.isOpen !== true) position.line = count;
-      // The first line shows whether the file is text. A later record may contain NUL.
-      if (!hasText && line.includes(0)) throw notText();
-      hasText ||= !isBlank(line);
-      const record = csv === undefined ? parseLine(line, format) : csv.parse(checkedText(line).toString('utf8'));
-      if (record !== undefined) yield record;
+  try {
+    for await (const lines of textLines(chunks, { maxLineBytes: inputLimits().maxRowBytes })) {
+      const rows: InputRow[] = [];
+      for (const bytes of lines) {
+        line++;
+        if (isBlank(bytes)) continue;
+        // The first line shows whether the file is text. A later record may contain NUL.
+        rows.push(!hasText && bytes.includes(0) ? failedRow(line, notText()) : { line, read: () => parse(bytes) });
+        hasText = true;
+      }
+      yield { rows };
     }
+  } catch (error) {
+    if (!isLineTooLong(error)) throw error;
+    yield { rows: [failedRow(line + 1, error)] };
   }
-  csv?.rows.end();
 }
 
-function parseLine(line: Buffer, format: ImportFormat): InputRecord | undefined {
-  // Files often end with a blank line.
-  if (isBlank(line)) return undefined;
-  if (format === 'jsonl') return parseJsonRecord(line, ENCODING_REMEDY);
-  if (!line.includes(CARRIAGE_RETURN)) return { value: checkedText(line) };
-  throw badInput(
-    'some lines of the file end with CR, and others with LF',
-    'Save the file with LF or CRLF line endings.',
-  );
-}
-
-function checkedText(line: Buffer): Buffer {
-  if (isUtf8(line)) return line;
-  throw badEncoding('the line is not UTF-8', line, ENCODING_REMEDY);
-}
-
-/** `line` is 0 if the failure does not belong to a line. */
-function withPosition(error: unknown, line: number, sent: number): SluiceError {
-  const where = line === 0 ? '' : `line ${line}: `;
-  const records = sent === 1 ? '1 record was sent' : `${sent === 0 ? 'no' : sent} records were sent`;
-  const message = `${where}${messageOf(error)} (${records})`;
-  if (!(error instanceof SluiceError)) return new SluiceError('UNEXPECTED', message, { cause: error });
-  const rest = sent === 0 || line === 0 ? '' : ` Then import the rest, starting at line ${line}.`;
-  return new SluiceError(error.code, message, { remedy: `${error.remedy ?? ''}${rest}`.trim(), cause: error });
+function parseValue(line: Buffer): InputRecord {
+  if (line.includes(CARRIAGE_RETURN))
+    throw badInput(
+      'some lines of the file end with CR, and others with LF',
+      'Save the file with LF or CRLF line endings.',
+    );
+  if (!isUtf8(line)) throw badEncoding('the line is not UTF-8', line);
+  return { value: line };
 }

@@ -19,7 +19,7 @@ import { CsvReport } from '../../../inspect/record-text/csv-report.ts';
 import type { BrowsedRecord, ChosenDecoder, ErrorResponse, RecordsEvent } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
-import { IMPORT_FORMATS, importRecords } from './import-records.ts';
+import { importRoutes } from './import-routes.ts';
 import { produceRecords } from './produce-records.ts';
 import { browsedRecord, decodedRecord, recordLine } from './record-data.ts';
 import { RecordFilter } from './record-filter.ts';
@@ -35,7 +35,7 @@ export const recordRoutes: readonly Route[] = [
     plan: 'only adds',
     handle: produceRecords,
   },
-  { method: 'POST', path: '/api/topics/:name/import', body: 'stream', plan: 'only adds', handle: importFile },
+  ...importRoutes,
   { method: 'GET', path: '/api/topics/:name/export', handle: exportRecords },
 ];
 
@@ -197,13 +197,6 @@ async function downloadRecord(request: ApiRequest): Promise<Download> {
   }
   const name = `${params['name']}-${partition}-${offset}.${part === 'record' ? 'jsonl' : isDecoded ? `${part}.json` : part}`;
   return new Download('application/octet-stream', Readable.from([content]), name);
-}
-
-async function importFile({ cluster, params, query, stream }: ApiRequest) {
-  const topic = params['name']!;
-  const format = choiceParameter(query, 'format', IMPORT_FORMATS, IMPORT_FORMATS[0]);
-  await cluster.topic(topic);
-  return importRecords(cluster, stream, { topic, format, keepsPartitions: query.get('partitions') === 'keep' });
 }
 
 interface SearchSettings {

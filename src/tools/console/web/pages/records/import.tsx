@@ -1,23 +1,26 @@
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ImportResult } from '../../../api/api-types.ts';
-import { request } from '../../browser/api.ts';
+import { asApiError } from '../../browser/api.ts';
+import { notify } from '../../browser/notices.ts';
+import { reloadAll } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
-import { Check, Segments } from '../../components/controls.tsx';
+import { uploadRecords } from '../../browser/upload.ts';
+import { Check, Segments, Select, TextField } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
+import { Progress } from '../../components/messages.tsx';
 import { formatBytes, plural } from '../../model/format.ts';
-import { buildUrl } from '../../model/url.ts';
 
 type Format = 'lines' | 'jsonl' | 'csv';
 
 const EXPLANATIONS: Readonly<Record<Format, string>> = {
   lines: 'Each line is the value of a record.',
   jsonl: 'Each line is an object with key, value and headers, as in an exported file.',
-  csv: 'The first row names the columns, as in an exported file.',
+  csv: 'The first row names the columns. An exported file restores its records. In other files, each row is a JSON object.',
 };
 
 function formatOf(name: string): Format {
   if (/\.(jsonl|ndjson|json)$/i.test(name)) return 'jsonl';
-  return /\.csv$/i.test(name) ? 'csv' : 'lines';
+  return /\.[ct]sv$/i.test(name) ? 'csv' : 'lines';
 }
 
 /** Imports records from a file. The file name determines the format, which the user can change. */
@@ -25,23 +28,26 @@ export function ImportDialog({ topic, onClose }: { topic: string; onClose: () =>
   const [file, setFile] = useState<File>();
   const [format, setFormat] = useState<Format>('lines');
   const [keepsPartitions, setKeepsPartitions] = useState(false);
+  const [rows, setRows] = useState<'' | 'records' | 'objects'>('');
+  const [keyColumn, setKeyColumn] = useState('');
+  const { upload, stop, progress, isStopping } = useUpload(topic);
   const choose = (chosen: File | undefined): void => {
     setFile(chosen);
     if (chosen !== undefined) setFormat(formatOf(chosen.name));
   };
-  const url = buildUrl(['api', 'topics', topic, 'import'], {
-    format,
-    partitions: keepsPartitions && format !== 'lines' ? 'keep' : undefined,
-  });
+  const csv = format === 'csv' ? { rows: rows || undefined, keyColumn: keyColumn.trim() || undefined } : {};
+  const query = { format, partitions: keepsPartitions && format !== 'lines' ? 'keep' : undefined, ...csv };
   return (
     <ChangeDialog
       title={`Import records into ${topic}`}
       action="Import"
-      command={file && commands.value.importRecords(topic, { file: file.name, format, keepsPartitions })}
+      command={file && commands.value.importRecords(topic, { file: file.name, format, keepsPartitions, ...csv })}
       change="only adds"
-      onApply={() => request<ImportResult>(url, { method: 'POST', body: file })}
-      done={({ records, bytes }) => `${plural(records, 'record')} imported from ${formatBytes(bytes)}.`}
-      onClose={onClose}
+      onApply={() => upload(file!, query)}
+      done={({ records, bytes, columns }) =>
+        `${plural(records, 'record')} imported from ${formatBytes(bytes)}${columns ? `, with the fields ${columns.join(', ')}` : ''}.`
+      }
+      onClose={() => stop() || onClose()}
     >
       <input type="file" class="file" aria-label="File" onChange={(event) => choose(event.currentTarget.files?.[0])} />
       <Segments
@@ -55,9 +61,70 @@ export function ImportDialog({ topic, onClose }: { topic: string; onClose: () =>
         onChange={setFormat}
       />
       <p class="quiet">{EXPLANATIONS[format]}</p>
+      {format === 'csv' && (
+        <>
+          <Select
+            label="Rows"
+            value={rows}
+            options={[
+              ['', 'Decide by the header'],
+              ['records', 'Exported records'],
+              ['objects', 'JSON objects'],
+            ]}
+            onChange={setRows}
+          />
+          <TextField label="Key column" hint="Optional, for JSON objects." value={keyColumn} onInput={setKeyColumn} />
+        </>
+      )}
       {format !== 'lines' && (
         <Check label="Keep the partitions of the file" isChecked={keepsPartitions} onChange={setKeepsPartitions} />
       )}
+      {progress !== undefined && (
+        <>
+          <Progress label="Import progress" value={progress.share} />
+          <p>
+            {isStopping ? 'Stopping' : 'Importing'}: {plural(progress.records, 'record')} written so far.
+          </p>
+        </>
+      )}
     </ChangeDialog>
   );
+}
+
+/** `stop` returns false if there is nothing to stop. Leaving the page stops the import too. */
+function useUpload(topic: string) {
+  const [progress, setProgress] = useState<{ records: number; share: number }>();
+  const [isStopping, setStopping] = useState(false);
+  const running = useRef<AbortController | undefined>(undefined);
+  const isClosed = useRef(false);
+  const stop = (): boolean => {
+    if (running.current?.signal.aborted !== false) return false;
+    running.current.abort();
+    setStopping(true);
+    return true;
+  };
+  useEffect(
+    () => () => {
+      isClosed.current = true;
+      running.current?.abort();
+    },
+    [],
+  );
+  const upload = async (file: File, query: Readonly<Record<string, string | undefined>>): Promise<ImportResult> => {
+    const onProgress = ({ records, bytes }: ImportResult) => setProgress({ records, share: bytes / (file.size || 1) });
+    running.current = new AbortController();
+    onProgress({ records: 0, bytes: 0 });
+    try {
+      return await uploadRecords(topic, file, { query, signal: running.current.signal, onProgress });
+    } catch (error) {
+      if (isClosed.current) notify(asApiError(error).message);
+      void reloadAll();
+      throw error;
+    } finally {
+      running.current = undefined;
+      setProgress(undefined);
+      setStopping(false);
+    }
+  };
+  return { upload, stop, progress, isStopping };
 }

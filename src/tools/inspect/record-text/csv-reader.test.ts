@@ -1,0 +1,113 @@
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import type { SluiceError } from '../../../common/base/errors.ts';
+import { fc } from '../../../common/base/random-tests.test-support.ts';
+import { type CsvReadOptions, readCsv } from './csv-reader.ts';
+import { CLI_TERMS } from './input-record.ts';
+
+/** Returns the key and value of each record, and last the error, if any. */
+async function read(text: string | Buffer, options: Partial<CsvReadOptions> = {}, chunkBytes = 1000) {
+  const bytes = Buffer.from(text);
+  const chunks = [];
+  for (let at = 0; at < bytes.length; at += chunkBytes) chunks.push(bytes.subarray(at, at + chunkBytes));
+  const results: unknown[] = [];
+  for await (const { rows } of readCsv(Readable.from(chunks), { terms: CLI_TERMS, ...options })) {
+    for (const row of rows) {
+      try {
+        const { key, value } = row.read();
+        results.push([key?.toString() ?? null, value?.toString() ?? null]);
+      } catch (error) {
+        const { code, message, remedy } = error as SluiceError;
+        assert.match(code, /^BAD_(INPUT|ENCODING)$/, message);
+        return [...results, `${row.line}: ${message}. ${remedy}`];
+      }
+    }
+  }
+  return results;
+}
+
+test('each row is an object of strings, however a spreadsheet saved it', async () => {
+  const expected = [
+    ['9007199254740993001', '{"id":"9007199254740993001","2":"00042","note":"12\\" pipe"}'],
+    [null, '{"id":"","2":"null","note":"\'a\\nbase64:AA=="}'],
+  ];
+  const text = 'id,2,note\n9007199254740993001,00042,12" pipe\n,null,"\'a\nbase64:AA=="\n';
+  const crlf = text.replace(/(?<!'a)\n/g, '\r\n');
+  for (const form of [
+    text,
+    text.trimEnd(),
+    `\ufeff${crlf}`,
+    text.replace('\n', '\r\n'),
+    text.replaceAll('\n', '\r'),
+    text.replaceAll(',', ';'),
+    Buffer.from(`\ufeff${crlf.replaceAll(',', '\t')}`, 'utf16le'),
+    `sep=|\n${text.replaceAll(',', '|')}`,
+    `,,\n\n${text.replace('pipe\n', 'pipe\n,,\n\n"","",""\n')},,\n`,
+    text.replace('id,2,note', ' id , 2,note,,').replace('pipe', 'pipe,,'),
+  ]) {
+    for (const chunkBytes of [1, 1000])
+      assert.deepEqual(await read(form, { keyColumn: 'id' }, chunkBytes), expected, JSON.stringify(form));
+  }
+  assert.deepEqual(await read('__proto__\n"a;b"\n'), [[null, '{"__proto__":"a;b"}']]);
+});
+
+test('the header decides between records and objects, or the user has to', async () => {
+  const exported = "Partition,offset,timestamp,key,value,headers\n0,0,,'007,null,\n0,1,,,base64:YQ==\n";
+  assert.deepEqual(await read(exported), [
+    ['007', null],
+    [null, 'a'],
+  ]);
+  assert.match(String(await read(exported, { keyColumn: 'offset' })), /^1: --key-column does not apply/);
+  assert.match(String((await read(exported, { rows: 'objects' }))[0]), /"key":"'007","value":"null"/);
+  for (const header of ['value', 'key,Value', 'timestamp,value'])
+    assert.match(String(await read(`${header}\n`)), /^1: .*--rows records.*--rows objects/);
+  assert.deepEqual(await read("key,value\nk,'a", { rows: 'records' }), [['k', 'a']]);
+  assert.deepEqual(await read("key,value\nk,'a", { rows: 'objects' }), [[null, '{"key":"k","value":"\'a"}']]);
+  assert.deepEqual(await read('unit,value\nkg,null'), [[null, '{"unit":"kg","value":"null"}']]);
+  assert.deepEqual(await read('key,offset\nk,1'), [[null, '{"key":"k","offset":"1"}']]);
+});
+
+test('a malformed file is rejected with the line', async () => {
+  for (const [text, why, options] of [
+    ['Orders\nMarch\n\nid,name\n1,a', /^4: .*title/],
+    ['Orders,,\nid,name,x\n1,a,b', /^2: .*title/],
+    ['Orders\r\nid;name\r\n1;a', /^2: .*title/],
+    ['Orders, March\nid;name\n1;a', /^2: .*title/],
+    ['\n4711,lamp\n', /^2: the first row must be a header, but it begins with the number 4711/],
+    ['id,name,id\n', /^1: the column "id" occurs twice/],
+    ['value,Value\n', /^1: the column "value" occurs twice/, { rows: 'records' }],
+    [',name\n0,a', /^2: column 1 has data, but no name/],
+    ['id,name\n1,a,b', /^2: column 3 has data/],
+    ['id,name\n1', /^2: the row ends before the column "name"/],
+    ['key,value\na;b', /^2: the row ends before the column "value"/, { rows: 'records' }],
+    ['id,name\n\ufeffid,name', /^2: the row repeats the header/],
+    ['id,name\n1,"a\n2,b\n', /^2: a quoted cell has no closing quote/],
+    ['id,name\n1,"a\n2,"b"\n', /^2: a quoted cell has text after its closing quote/],
+    [Buffer.from('id\ngrün', 'latin1'), /^2: the line is not UTF-8.*--encoding/],
+    ['id,name\n', /^1: the first row has no column "ID".*one of id, name/, { keyColumn: 'ID' }],
+    ['timestamp,value\n2026-02-30T00:00:00.000Z,a', /^2: .* is not a time/, { rows: 'records' }],
+    ['a,b\r1,"x"\r2,"y\nz"', /^1: the file uses CR line endings/],
+    ['timestamp,value\n1777636800,a', /^2: the timestamp 1777636800 seems to be in seconds/, { rows: 'records' }],
+  ] as const) {
+    assert.match(String((await read(text, options))[0]), why);
+  }
+  assert.match(String((await read('id,name\n1,"a\nb"\n\n2'))[1]), /^5: /);
+});
+
+test('any cells survive as strings', async () => {
+  const cell = fc.string({ unit: fc.constantFrom('"', ',', ';', '\r', '\n', '\\', '\ufeff', 'ü', ' '), minLength: 1 });
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.tuple(cell, cell)), fc.integer({ min: 1, max: 50 }), async (rows, chunkBytes) => {
+      const lines = rows.map((row) => `${row.map((text) => `"${text.replaceAll('"', '""')}"`).join()}\r\n`);
+      const expected = rows.map(([a, b]) => [a, JSON.stringify({ a, b })]);
+      assert.deepEqual(await read(`a,b\r\n${lines.join('')}`, { keyColumn: 'a' }, chunkBytes), expected);
+    }),
+  );
+});
+
+test('any text either parses or fails with BAD_INPUT', async () => {
+  const text = fc.string({ unit: fc.constantFrom('"', ',', ';', '\n', '\r', 'a', '1', ' ', "'", 'base64:') });
+  const header = fc.constantFrom('', 'a,b\n', 'partition,offset,timestamp,key,value,headers\n');
+  await fc.assert(fc.asyncProperty(header, text, async (start, rest) => void (await read(start + rest))));
+});

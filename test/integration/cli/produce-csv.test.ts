@@ -1,0 +1,153 @@
+/** `produce` reads spreadsheets, and rejects input whose lines are not records. */
+import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, it } from 'node:test';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
+import { startCluster, type TestCluster } from '../../../src/testing/test-cluster.ts';
+import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
+
+const home = makeTemporaryDirectory('sluice-produce-csv');
+let cluster: TestCluster;
+let sluice: SluiceCommand;
+
+before(async () => {
+  cluster = await startCluster({ topics: ['untouched'], config: { 'auto.create.topics.enable': true } });
+  sluice = new SluiceCommand({ brokers: cluster.bootstrapServers, cwd: home });
+});
+
+after(async () => {
+  await cluster.close();
+  rmSync(home, { recursive: true, force: true });
+});
+
+const read = (topic: string, ...args: string[]) => sluice.output(['consume', topic, '--offset', ':end', ...args]);
+
+function file(name: string, text: string): string {
+  writeFileSync(join(home, name), text);
+  return name;
+}
+
+async function assertRejected(args: readonly string[], why: RegExp, input?: string): Promise<void> {
+  const { code, stderr } = await sluice.run(['produce', 'untouched', ...args], { input });
+  assert.notEqual(code, 0, stderr);
+  assert.match(stderr, why);
+  assert.equal(await read('untouched'), '');
+}
+
+it('sends each row as a JSON object, and prints the names', async () => {
+  const orders = file('orders.csv', 'order_id;note\r\n9007199254740993001;"a,\nb"\r\n00042;\r\n');
+  const { stderr } = await sluice.run(['produce', 'orders', orders, '--format', 'csv', '--key-column', 'order_id']);
+  assert.match(stderr, /^orders.csv: columns "order_id", "note"; each row is sent as a JSON object\n2 records/);
+  assert.equal(
+    await read('orders', '-f', '%k %v\\n'),
+    '9007199254740993001 {"order_id":"9007199254740993001","note":"a,\\nb"}\n00042 {"order_id":"00042","note":""}\n',
+  );
+});
+
+it('sends nothing from a CSV file with a bad row, or with options that do not apply', async () => {
+  await assertRejected([file('bad.csv', 'a,b\n1,"x\ny"\n2\n'), '-f', 'csv'], /bad.csv:4: .*nothing was sent/);
+  await assertRejected(['-f', 'csv'], /--rows records.*--rows objects/s, 'key,value\na,1\n');
+  await assertRejected(['--key-column', 'a'], /need --format csv/, 'a\n');
+  await assertRejected(['-f', 'csv', '-D', ';'], /first row of a CSV file determines/, 'a\n');
+});
+
+const SCHEMAS = {
+  'order.avsc': JSON.stringify({
+    type: 'record',
+    name: 'Order',
+    fields: [
+      { name: 'id', type: 'long' },
+      { name: 'zip', type: 'string' },
+      { name: 'price', type: ['null', 'double'] },
+      { name: 'paid', type: 'boolean' },
+      { name: 'tags', type: { type: 'array', items: 'string' }, default: [] },
+    ],
+  }),
+  'order.proto': `syntax = "proto3"; message Order {
+    int64 id = 1; string zip = 2; optional double price = 3; bool paid = 4; repeated string tags = 5; }`,
+  'order.json': JSON.stringify({
+    type: 'object',
+    $defs: { id: { type: 'integer' } },
+    properties: {
+      id: { $ref: '#/$defs/id' },
+      zip: { type: 'string' },
+      price: { anyOf: [{ type: 'null' }, { type: 'number' }] },
+      paid: { type: 'boolean' },
+      tags: { type: 'array' },
+    },
+  }),
+};
+
+for (const [name, text] of Object.entries(SCHEMAS)) {
+  it(`converts cells to the types of ${name}, and names the line and column of a mismatch`, async () => {
+    const schema = ['--schema-file', file(name, text)];
+    const input = 'id,zip,price,paid,tags\n9007199254740993001,00042,19.5,TRUE,"[""a""]"\n007,1,,true,\n';
+    await sluice.output(['produce', name, '-f', 'csv', ...schema], { input });
+    const [first, second] = (await read(name, ...schema)).trimEnd().split('\n');
+    assert.match(first!, /^\{"id":"?9007199254740993001"?,"zip":"00042","price":19.5,"paid":true,"tags":\["a"\]\}$/);
+    assert.match(second!, /^\{"id":"?7"?,"zip":"1",("price":null,)?"paid":true/);
+    for (const [row, why] of [
+      ['1.23457E+11,1,1,true,', /typed.csv:4: column "id": expected integer/],
+      ['1,1,"1,5",true,', /typed.csv:4: column "price": expected number, but found "1,5"/],
+      ['1,1,1,true,"[],""id"":2"', /typed.csv:4: column "tags"/],
+    ] as const) {
+      await assertRejected([file('typed.csv', input + row), '-f', 'csv', ...schema], why);
+    }
+  });
+}
+
+it('converts the key column to the type of the key schema', async () => {
+  for (const [type, hex] of [
+    ['int', '54'],
+    ['string', '06303432'],
+  ]) {
+    const schema = ['--key-schema-file', file('key.avsc', `"${type}"`)];
+    await sluice.output(['produce', type!, '-f', 'csv', '--key-column', 'id', ...schema], { input: 'id\n042\n' });
+    assert.equal(await read(type!, '-f', '%k{hex}'), hex);
+  }
+});
+
+it('rejects a .csv file and a JSON document before it sends any file', async () => {
+  const good = file('good.txt', 'a\n');
+  await assertRejected([good, file('sheet.CSV', 'a,b\n')], /--format csv/);
+  await assertRejected([good, file('order.txt', '{\n  "a": 1\n}\n')], /order.txt:1: .*--whole/s);
+  for (const input of ['\r\n[\r\n  1\r\n]\r\n', '[{\n"a": 1}]', '{ "a": 1,\n  "b": 2 }', '[{"a":[1]},\n{}]'])
+    await assertRejected([], /spans several lines.*--whole.*jq -c/s, input);
+  await sluice.output(['produce', 'chosen', 'sheet.CSV', 'order.txt', '--format', 'value']);
+  for (const options of [['--whole'], ['-K', ','], ['-D', '\\n']])
+    await sluice.output(['produce', 'chosen', 'sheet.CSV', ...options]);
+});
+
+it('sends log files with stray braces', async () => {
+  const logs = ['{"a":1}\n{\n', '[INFO] one,\n', '{}\n', '[]\n', '{"level":"info"} main() {\n', '{main} [\n', '}\n'];
+  for (const input of logs) await sluice.output(['produce', 'logs'], { input });
+  assert.equal(await read('logs'), logs.join(''));
+});
+
+it('rejects a timestamp in seconds, unless the record has an offset', async () => {
+  const why = /1777636800 seems to be in seconds.*ISO 8601.*2026-05-01T12:00:00.*%T\{s\}/s;
+  const records = ['-f', 'csv', '--rows', 'records'];
+  await assertRejected(['-f', 'json'], why, '{"value":"a","timestamp":1777636800}');
+  await assertRejected(['-f', 'json'], why, '{"value":"a","timestamp":"1777636800"}');
+  await assertRejected(['-f', '%T %v'], why, '1777636800 a');
+  await assertRejected(records, why, 'timestamp,value\n1777636800,a');
+  for (const [args, input] of [
+    [['-f', 'json'], '{"value":"a","timestamp":1777636800,"offset":0}'],
+    [['-f', 'json'], '{"value":"a","timestamp":"1970-01-21T13:47:16.800Z"}'],
+    [['-f', '%T{s} %v'], '1777636 a'],
+    [records, 'offset,timestamp,value\n0,1777636800,a'],
+  ] as const) {
+    await sluice.output(['produce', 'old', ...args], { input });
+  }
+  assert.equal(await read('old', '-f', '%T '), '1777636800 1777636800 1777636000 1777636800 ');
+});
+
+it('rejects deeply nested JSON before parsing it', async () => {
+  const deep = `${'['.repeat(50_000)}${']'.repeat(50_000)}`;
+  const why = /line \d: the JSON is nested more than 1,000 levels/;
+  await assertRejected(['-f', 'json'], why, `{"value":${deep}}`);
+  await assertRejected(['-f', '%v{json}'], why, deep);
+  await assertRejected(['-f', 'csv', '--rows', 'records'], why, `value,headers\na,${deep}`);
+  await sluice.output(['produce', 'deep', '-f', 'json'], { input: `{"value":"\\"${deep}"}` });
+});
