@@ -1,7 +1,7 @@
 /** Gives system/process/lazy-imports.ts its hook before each lazy import, and the import graph of the bundle. */
 import assert from 'node:assert/strict';
 import type { Plugin } from 'rolldown';
-import { IMPORT_GRAPH, PRELOAD_HOOK } from '../../src/server/system/process/lazy-imports.ts';
+import { formatImportGraph, IMPORT_GRAPH, PRELOAD_HOOK } from '../../src/server/system/process/lazy-imports.ts';
 
 /** What rolldown writes for `import()`. The `require` call stays, so that an application's bundler still finds the file. */
 const LAZY_IMPORT = /Promise\.resolve\(\)(?=\.then\(\(\) => require\("\.\/([^"]+)"\))/g;
@@ -19,7 +19,7 @@ export const preloadHooks: Plugin = {
     const names = new Set(chunks.map(({ fileName }) => fileName));
     const graph = new Map(chunks.map(({ fileName, imports }) => [fileName, imports.filter((name) => names.has(name))]));
     assertAcyclic(graph);
-    this.emitFile({ type: 'asset', fileName: IMPORT_GRAPH, source: JSON.stringify(Object.fromEntries(graph)) });
+    this.emitFile({ type: 'asset', fileName: IMPORT_GRAPH, source: formatImportGraph(graph) });
   },
 };
 

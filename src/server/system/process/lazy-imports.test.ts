@@ -7,7 +7,14 @@ import { setImmediate } from 'node:timers/promises';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { makeTemporaryDirectory } from '../files/temporary-directory.ts';
 import { SLICE_MS } from '../scheduling/turn-budget.ts';
-import { IMPORT_GRAPH, PRELOAD_HOOK, Preloader, preloadLazyImports, READ_TIMEOUT_MS } from './lazy-imports.ts';
+import {
+  formatImportGraph,
+  IMPORT_GRAPH,
+  PRELOAD_HOOK,
+  Preloader,
+  preloadLazyImports,
+  READ_TIMEOUT_MS,
+} from './lazy-imports.ts';
 
 const GRAPH = { a: ['b', 'c'], b: ['d'], c: ['d'], d: [], e: [] };
 
@@ -15,7 +22,7 @@ const GRAPH = { a: ['b', 'c'], b: ['d'], c: ['d'], d: [], e: [] };
 function openBundle(context, read = async () => undefined) {
   const directory = realpathSync(makeTemporaryDirectory('sluice-lazy-imports'));
   context.after(() => rmSync(directory, { recursive: true }));
-  writeFileSync(join(directory, IMPORT_GRAPH), JSON.stringify(GRAPH));
+  writeFileSync(join(directory, IMPORT_GRAPH), formatImportGraph(new Map(Object.entries(GRAPH))));
   writeFileSync(join(directory, 'spy'), '');
   for (const [name, imports] of Object.entries(GRAPH)) {
     const requires = imports.map((each) => `require('./${each}');`).join('');

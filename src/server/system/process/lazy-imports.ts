@@ -22,6 +22,12 @@ export const READ_TIMEOUT_MS = 1000;
 const MAX_CONCURRENT_READS = 8;
 const READ_BYTES = 64 * 1024;
 
+/** Refers to imports by index, because their names would make the file four times as large. */
+export function formatImportGraph(graph: ReadonlyMap<string, readonly string[]>): string {
+  const names = [...graph.keys()];
+  return JSON.stringify([...graph].map(([name, imports]) => [name, imports.map((each) => names.indexOf(each))]));
+}
+
 /** Affects the whole process, so only the command line calls it. */
 export function preloadLazyImports(directory: string, clock: Clock): void {
   try {
@@ -57,7 +63,8 @@ export class Preloader {
     this.#directory = directory;
     this.#clock = clock;
     this.#require = createRequire(join(directory, IMPORT_GRAPH));
-    this.#unloaded = new Map(Object.entries(this.#require(`./${IMPORT_GRAPH}`)));
+    const files: readonly (readonly [string, readonly number[]])[] = this.#require(`./${IMPORT_GRAPH}`);
+    this.#unloaded = new Map(files.map(([name, imports]) => [name, imports.map((index) => files[index]![0])]));
   }
 
   /** Runs a file after its imports, in the same order as `require` would. */
