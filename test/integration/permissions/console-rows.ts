@@ -90,6 +90,9 @@ export const CONSOLE_ROWS: readonly ConsoleRow[] = [
     { records: [{ key: null, value: 'new' }] },
   ),
   row('POST /api/topics/:name=scratch/import?format=jsonl', { needs: ['write topic scratch'] }, { value: 'new' }),
+  // A user can follow and stop only their own imports.
+  row('GET /api/topics/:name=scratch/import?id=other', { allowedWith: '404' }),
+  row('DELETE /api/topics/:name=scratch/import?id=other', { allowedWith: '404' }),
   row('GET /api/configs/:type=topic/:name=orders', { needs: ['describeConfigs topic orders'] }),
   row('GET /api/configs/:type=group/:name=billing', { title: 'of a group', needs: ['describeConfigs group billing'] }),
   row('GET /api/configs/:type=broker/:name=1', { title: 'of a broker', needs: ['describeConfigs cluster'] }),
