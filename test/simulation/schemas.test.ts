@@ -9,7 +9,8 @@ import { SIMULATED_LAYOUTS } from './node-properties.ts';
 import { simulateSchemaRaces } from './schema-races.ts';
 
 const SEEDS = atDepth({ quick: 3, thorough: 40 });
-const MAX_SEEDS_FOR_BUG = 20;
+/** About one seed in ten finds the injected bug, and any change of timing draws them anew. */
+const MAX_SEEDS_FOR_BUG = 100;
 
 test('registrations through all brokers lose nothing and share no id while leaders fail', async (context) => {
   const total = { acknowledged: 0, leaderFaults: 0 };
