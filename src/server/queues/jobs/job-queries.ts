@@ -76,17 +76,22 @@ export class JobQueries {
    * yet indexed one of the jobs.
    */
   cancel(ids: readonly string[]): { count: number; waitMs: number } | undefined {
-    const tables = [...this.#ledger.state.all.values()];
+    const { state, source } = this.#ledger;
+    const tables = [...state.all.values()];
     if (tables.some((table) => ids.some((id) => (this.#rowIn(table, id)?.offset ?? -1) >= table.indexedTo)))
       return undefined;
     const cancelled = new Set<string>();
     const nowMs = this.#ledger.clock.wallMs();
     let waitMs = 0;
-    for (const table of tables) {
-      for (const id of ids) {
+    // The queue's own group releases IDs. A slower group must still get an older job whose ID was released and reused.
+    const own = state.all.get(state.nameOf(source.topic));
+    for (const id of ids) {
+      const hash = hashId(indexKeyOf(id));
+      const older = own?.shadowedWithId(hash);
+      for (const table of tables) {
         const found = this.#rowIn(table, id);
         if (found === undefined) continue;
-        for (const offset of [found.offset, ...table.shadowedWithId(hashId(indexKeyOf(id)))]) {
+        for (const offset of [found.offset, ...(older ?? table.shadowedWithId(hash))]) {
           const row = table.row(offset);
           if (row?.state !== JobState.waiting && row?.state !== JobState.running) continue;
           if (row.holder !== undefined) waitMs = Math.max(waitMs, row.timeMs + START_WINDOW_MS - nowMs);

@@ -54,6 +54,16 @@ describe('unfinished jobs with the same ID', () => {
     }
   }
 
+  it('leave a slower group the job that had the ID before it was released', () =>
+    withLedger({}, async (queue) => {
+      await queue.table('audit');
+      const [released] = await appendJobs(queue, ['a']);
+      await queue.finish([released!]);
+      await appendJobs(queue, ['a', 'a']);
+      assert.equal(queriesOf(queue).cancel(['a'])?.count, 1);
+      assert.deepEqual([await queue.unfinished(), await queue.unfinished('audit')], [[], [released]]);
+    }));
+
   it('are cancelled individually by their positions', () =>
     withLedger({}, async (queue) => {
       const [older, newer] = await appendJobs(queue, ['a', 'a']);
