@@ -54,6 +54,27 @@ describe('previews in a browser', { skip: skipReason }, () => {
     assert.equal(await startOf('orders'), 90n);
   });
 
+  for (const isLasting of [false, true]) {
+    it(
+      isLasting ? 'applies a change whose preview keeps failing' : 'shows a preview that had failed before it acts',
+      async () => {
+        const name = `unseen-${isLasting}`;
+        await admin.createTopic({ name });
+        await send(name, 7);
+        await page.open(served, `/topics/${name}`);
+        await page.page.route('**/api/plans/**', (route) => route.abort());
+        await page.otherAction('Delete all records');
+        await inDialog('The change could not be previewed.');
+        if (!isLasting) await page.page.unroute('**/api/plans/**');
+        await page.field(`Type "${name}" to confirm`).fill(name);
+        await submit();
+        await (isLasting ? notice(name) : inDialog('up to 7 records'));
+        await page.page.unroute('**/api/plans/**');
+        assert.equal(await startOf(name), isLasting ? 7n : 0n);
+      },
+    );
+  }
+
   it('previews a recreated topic again, and asks for its name again', async () => {
     await admin.createTopic({ name: 'drafts' });
     await page.open(served, '/topics/drafts');

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ShownPlan } from '../../../inspect/plans/plan.ts';
-import { type ApiError, asApiError, request } from './api.ts';
+import { ApiError, asApiError, request } from './api.ts';
 import { useSettled } from './settled.ts';
 
 /** A request that changes something. */
@@ -26,6 +26,20 @@ export function withFields(change: Change, fields: object): Change {
   return { ...change, body: { ...(change.body as object | undefined), ...fields } };
 }
 
+function fetchPlan(change: Change, signal?: AbortSignal): Promise<ShownPlan> {
+  return sendChange({ ...change, url: change.url.replace('/api/', '/api/plans/') }, signal);
+}
+
+/**
+ * For a change whose preview has failed. Rejects if the preview works now, so that the user sees it first. A preview that
+ * keeps failing, as in an outage, does not block the change.
+ */
+export async function rejectIfPreviewable(change: Change): Promise<void> {
+  if ((await fetchPlan(change).catch(() => undefined)) === undefined) return;
+  const message = 'The change had not been previewed, so nothing was changed.';
+  throw new ApiError(0, 'PREVIEW_OUTDATED', message, 'Review the new preview.');
+}
+
 /** Fetches a dry run of the change, and fetches it again whenever the user edits the change. */
 export function usePlan(change: Change | undefined): PlanState {
   const wanted = change && JSON.stringify(change);
@@ -38,9 +52,8 @@ export function usePlan(change: Change | undefined): PlanState {
   };
   useEffect(() => {
     if (settled === undefined) return;
-    const asked: Change = JSON.parse(settled);
     const outdated = new AbortController();
-    void sendChange<ShownPlan>({ ...asked, url: asked.url.replace('/api/', '/api/plans/') }, outdated.signal)
+    void fetchPlan(JSON.parse(settled), outdated.signal)
       .then(
         (plan) => ({ plan }),
         (error) => ({ error: asApiError(error) }),

@@ -3,7 +3,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { asApiError } from '../browser/api.ts';
 import { copy } from '../browser/clipboard.ts';
 import { notify } from '../browser/notices.ts';
-import { type Change, sendChange, usePlan, withFields } from '../browser/plan.ts';
+import { type Change, rejectIfPreviewable, sendChange, usePlan, withFields } from '../browser/plan.ts';
 import { reloadAll } from '../browser/resource.ts';
 import { session } from '../browser/session.ts';
 import { useSubmit } from '../browser/submit.ts';
@@ -109,9 +109,13 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
   const change = props.change === 'only adds' || command === undefined ? undefined : props.change;
   const plan = usePlan(change);
   const [typed, setTyped] = useState('');
-  const { error, isBusy, onSubmit } = useSubmit(async () => {
+  const apply = async (): Promise<Result> => {
+    if (change !== undefined && plan.error !== undefined) await rejectIfPreviewable(change);
     const confirmed = change && withFields(change, { preview: plan.plan?.preview });
-    const result = await (onApply ?? sendChange<Result>)(confirmed!).catch((reason: unknown) => {
+    return (onApply ?? sendChange<Result>)(confirmed!);
+  };
+  const { error, isBusy, onSubmit } = useSubmit(async () => {
+    const result = await apply().catch((reason: unknown) => {
       // A failed attempt may have changed something, or found that the cluster has changed.
       plan.reload();
       if (asApiError(reason).code === 'PREVIEW_OUTDATED') setTyped('');
