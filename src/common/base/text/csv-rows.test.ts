@@ -56,6 +56,16 @@ test('a row is limited in size and in cells before it is parsed', () => {
   }
 });
 
+test('cells with thousands of lines keep every line', () => {
+  for (const count of [1023, 1024, 1025, 1026, 5000]) {
+    const cell = Array.from({ length: count }, (_, line) => line).join('\n');
+    assert.deepEqual(parse(`a,"${cell}","${cell}"\n"${cell}",b,c\n`), [
+      ['a', cell, cell],
+      [cell, 'b', 'c'],
+    ]);
+  }
+});
+
 test('malformed rows are rejected', () => {
   assert.throws(() => parse('a,"b\nc,d'), /no closing quote/);
   assert.throws(() => parse('a,"b\nc,"d"'), /text after its closing quote/);

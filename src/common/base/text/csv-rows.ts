@@ -9,6 +9,8 @@ const SEPARATORS = ['\t', ';', ','];
 const SEPARATOR_LINE = /^"?sep=([^"]?)"?[,;\t]*$/i;
 /** A shorter line costs little memory, whatever it contains. */
 const LONG_LINE_CHARACTERS = 16 * 1024;
+/** Appending each line to a cell would keep two objects per line, many times the size of a short line. */
+const LINES_PER_APPEND = 1024;
 const QUOTES_REMEDY = 'Enclose the cell in double quotes, and double each quote inside it.';
 
 export interface RowLimits {
@@ -30,6 +32,8 @@ export class CsvRows {
   #parser: Papa.Parser | undefined;
   /** The cells so far of a row whose last cell continues on the next line. */
   #open: string[] | undefined;
+  /** The lines that have yet to be appended to the last cell of `#open`. */
+  readonly #continued: string[] = [];
   #characters = 0;
   #items = 0;
 
@@ -57,7 +61,9 @@ export class CsvRows {
     // The library returns an unterminated cell as it is written.
     if (errors.length > 0) cells.push(`${cells.pop()!.replaceAll('""', '"')}${line.slice(text.length)}\n`);
     if (open !== undefined) {
-      open[open.length - 1] += cells[0]!;
+      const hasEnded = cells.length > 1 || errors.length === 0;
+      if (this.#continued.push(cells[0]!) === LINES_PER_APPEND || hasEnded)
+        open[open.length - 1] += this.#continued.splice(0).join('');
       for (const cell of cells.slice(1)) open.push(cell);
     }
     this.#items += cells.length;
