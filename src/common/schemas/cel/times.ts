@@ -20,6 +20,8 @@ const UNITS: Readonly<Record<string, bigint>> = {
 };
 const MAX_TEXT_LENGTH = 40;
 const DURATION = /^-?(?:\d+(?:\.\d+)?(?:h|m|[mun]?s))+$/;
+/** Go prints the zone's name after the offset, as in `2026-03-01 12:00:00 +0000 UTC`. */
+const NAME_AFTER_OFFSET = /(?<=[+-]\d{4}) [A-Z]{3,4}$/;
 /** The years 1 to 9999, as in CEL. */
 const [MIN_SECONDS, MAX_SECONDS] = [-62_135_596_800n, 253_402_300_799n];
 
@@ -49,7 +51,7 @@ export class Time {
         nanos += (BigInt(whole + fraction) * UNITS[unit!]!) / 10n ** BigInt(fraction.length);
       return new Time('duration', text.startsWith('-') ? -nanos : nanos, text);
     }
-    const ms = parseDate(text);
+    const ms = parseDate(text.replace(NAME_AFTER_OFFSET, ''));
     if (ms === undefined) return undefined;
     const belowMs = /[.,]\d{3}(\d+)/.exec(text)?.[1] ?? '';
     return new Time('timestamp', BigInt(ms) * MS + BigInt(belowMs.padEnd(6, '0')), text);
