@@ -19,8 +19,8 @@ export function isRegistrySetting(name: string): boolean {
 /** Throws INVALID_CONFIG for a placeholder. */
 export function registryUrlIn(properties: ClientProperties, origin: string): string | undefined {
   const url = properties.get(REGISTRY_URL) || undefined;
-  if (url === undefined || url.split(',').every((each) => URL.canParse(each))) return url;
-  throw invalidSetting(origin, REGISTRY_URL, 'is not a URL; correct or remove it');
+  if (url === undefined || url.split(',').every((each) => /^\s*https?:/i.test(each) && URL.canParse(each))) return url;
+  throw invalidSetting(origin, REGISTRY_URL, 'is not a URL that starts with http:// or https://; correct or remove it');
 }
 
 /** Throws INVALID_CONFIG for a kind of authentication that commands do not support. */

@@ -19,5 +19,6 @@ test("credentials from the file are sent only to the file's registry", async () 
 
 test('rejects placeholders and unsupported authentication settings by name', async () => {
   await assert.rejects(read({ 'schema.registry.url': 'https://{{ SR_ENDPOINT }}' }), /schema.registry.url: is not/);
+  await assert.rejects(read({ 'schema.registry.url': 'localhost:8081' }), /schema.registry.url: is not/);
   await assert.rejects(read({ 'bearer.auth.token': 'a' }), /bearer.auth.token: /);
 });
