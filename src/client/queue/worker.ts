@@ -107,6 +107,8 @@ export class Worker<V> {
       limitsRecords: true,
       renewsLocks: true,
       keepsLocks: true,
+      // The group that is named after a queue gets all its jobs anyway.
+      startsAtEarliest: groupId !== topic,
       maxWaitMs: DEFAULT_MAX_WAIT_MS,
       maxBytes: DEFAULT_MAX_BYTES,
     };

@@ -115,6 +115,7 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
       maxBytes,
       renewsLocks,
       startsAtEarliest: true,
+      setsDefaultStart: true,
       limitsRecords: this.#limitsRecords,
     };
     this.#deserializers = {

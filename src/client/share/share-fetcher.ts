@@ -31,8 +31,10 @@ import { type SessionHost, type SessionSettings, ShareSession } from './share-se
 export interface FetcherSettings extends Omit<SessionSettings, 'memberId' | 'connectionName'> {
   readonly topics: readonly string[];
   readonly renewsLocks: boolean;
-  /** See `setDefaultStart`. A queue has set up its group already. */
+  /** Asks a Sluice coordinator to start new topics at the earliest offset, unless the group's config says otherwise. */
   readonly startsAtEarliest?: boolean;
+  /** See `setDefaultStart`. A queue has set up its group already. */
+  readonly setsDefaultStart?: boolean;
 }
 
 export interface RecordReceiver {

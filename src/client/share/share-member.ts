@@ -29,6 +29,7 @@ export interface MemberSettings {
   readonly connectionName: string;
   readonly topics: readonly string[];
   readonly startsAtEarliest?: boolean;
+  readonly setsDefaultStart?: boolean;
 }
 
 const JOIN = 0;
@@ -72,7 +73,7 @@ export class ShareMember {
   async run(onAssignment: (assignment: Assignment) => void): Promise<void> {
     const { options, dependencies } = this.#cluster;
     const signals = [this.#stop.signal, this.#cluster.closing];
-    if (this.#settings.startsAtEarliest) {
+    if (this.#settings.setsDefaultStart) {
       await setDefaultStart(this.#cluster, this.#settings, this.#stop.signal).catch((error: unknown) => {
         if (!signals.some(({ aborted }) => aborted)) throw error;
       });

@@ -69,6 +69,15 @@ test('a worker with its own group creates no topic on the new cluster, and does 
   await until(() => attempts.filter((attempt) => attempt === 1).length === 2, 'both jobs run', PATIENCE);
 });
 
+test('a worker with its own group and without setup does not skip the jobs that precede it', async () => {
+  await using broker = await startBroker();
+  await using client = new Client({ brokers: broker.bootstrapServers });
+  await client.queue('emails').addAll([{ value: 1 }, { value: 2 }]);
+  const values = [];
+  void client.queue('emails', { groupId: 'senders', setup: false }).process((job) => void values.push(job.value));
+  await until(() => values.length === 2, 'both jobs run', PATIENCE);
+});
+
 test('a worker whose setup fails on the new cluster warns and keeps running', async (context) => {
   const { client, attempts, working, recreate, untilWarned } = await startService(context, {
     deadLetterTopic: 'dlq.mail',
