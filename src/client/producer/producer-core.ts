@@ -279,7 +279,7 @@ export class ProducerCore implements AsyncDisposable {
   /**
    * Puts a record into the buffer without a promise. Returns false if the buffer is full: `await drained()` before the next one.
    * The result goes to `callback`; without one, `flush` reports a failure. Throws RECORD_TOO_LARGE, BUFFER_FULL,
-   * PARTITIONER_FAILED, and UNKNOWN_TOPIC_OR_PARTITION if the partitioner chooses a partition that does not exist.
+   * PARTITIONER_FAILED, and UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist.
    */
   write(record: ProducerRecord, callback?: DeliveryCallback): boolean {
     if (this.#isClosing) throw clientClosed();
@@ -288,7 +288,7 @@ export class ProducerCore implements AsyncDisposable {
 
   #accept(record: ProducerRecord, callback: DeliveryCallback | undefined, call?: AbortableSend): boolean {
     const bytes = this.#reserve(record);
-    const state = this.#stateOf(record);
+    const state = this.#stateOf(record.topic);
     if (state.info === undefined) {
       state.unrouted.push({
         record: copyRecord(record),
@@ -475,19 +475,11 @@ export class ProducerCore implements AsyncDisposable {
     throw failure;
   }
 
-  #stateOf({ topic, partition = 0 }: ProducerRecord): TopicState {
+  #stateOf(topic: string): TopicState {
     let state = this.#topics.get(topic);
     if (state === undefined) {
       state = { info: undefined, loading: undefined, contact: new Contact(), unrouted: [], queues: [] };
       this.#topics.set(topic, state);
-    }
-    // The partition may be newer than the metadata. Later records wait for the reload too, so they stay in order.
-    if (state.info !== undefined && partition >= state.info.partitions.length) {
-      state.info = this.#cluster.lastKnownTopic(topic);
-      if (state.info?.partitions[partition] === undefined) {
-        this.#cluster.forgetTopic(topic);
-        state.info = undefined;
-      }
     }
     if (state.info === undefined) state.loading ??= this.#loadTopic(topic, state);
     return state;

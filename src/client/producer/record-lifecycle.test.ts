@@ -82,20 +82,6 @@ test('the producer uses new partitions as soon as they appear in the metadata', 
   assert.deepEqual(sim.outcomes, { a: 0, b: 0, c: 1 });
 });
 
-test('a record for a partition that the metadata lacks reloads it, and later records stay in order', async () => {
-  const sim = new SimulatedProducer();
-  await sim.sendNow('a');
-  sim.elect(3, 0);
-  sim.send('b', { partition: 3 });
-  sim.send('c');
-  sim.send('x', { partition: 4 });
-  sim.send('d', { partition: 3 });
-  await sim.pass(1000);
-  await sim.sendNow('e');
-  assert.deepEqual(sim.outcomes, { a: 0, b: 0, c: 1, x: 'UNKNOWN_TOPIC_OR_PARTITION', d: 1, e: 2 });
-  assert.equal(sim.producer.totals.bufferedBytes, 0);
-});
-
 test('write() signals backpressure when the buffer is full, and throws above four times its capacity', async () => {
   const sim = new SimulatedProducer({ bufferBytes: 2 * RECORD_BYTES });
   const { producer } = sim;

@@ -252,7 +252,7 @@ export class Producer<K, V> implements AsyncDisposable {
    * `await drained()` before writing more. The result is passed to `callback`; without a callback, `flush` reports a
    * failure, and the next such `write` throws it once instead of buffering its record. Also throws
    * SERIALIZATION_FAILED, RECORD_TOO_LARGE, BUFFER_FULL, PARTITIONER_FAILED or, if the
-   * partitioner chooses a partition that does not exist, UNKNOWN_TOPIC_OR_PARTITION.
+   * partition does not exist, UNKNOWN_TOPIC_OR_PARTITION.
    */
   write(record: OutgoingRecord<K, V>, callback?: DeliveryCallback): boolean {
     if (this.#isTransactional) throw outsideTransaction('write');
