@@ -132,7 +132,7 @@ test('generated types compile for all formats, and match the serializers', async
 test('common mistakes get an appropriate remedy', async () => {
   await schemas('register slips-value v1.avsc');
   await fails('produce slips --schema v1.avsc', 1, /try: .*sluice schemas register/, '{"id":1}\n');
-  await fails('produce slips --schema latest', 1, /try: .*one line/, '{\r\n  "id": 1\r\n}\r\n');
+  await fails('produce slips --schema latest', 1, /try: .*--whole.*its own line/, '{\r\n  "id": 1\r\n}\r\n');
   await fails('produce slips --schema latest', 1, /nothing was sent\)\n$/, '{"id":"x"}\n');
   await fails(`schemas import --from ${broker.schemaRegistryUrl}/subjects`, 1, /\/subjects does not support.*path/s);
 });
