@@ -8,6 +8,7 @@ import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { visibleLines } from '../../../../common/base/text/visible-text.ts';
 import type { CellTypes } from '../../../inspect/record-text/csv-header.ts';
 import { checkJsonSize } from '../../../inspect/record-text/input-limits.ts';
+import { rejectUncheckedPatterns } from '../../../inspect/record-text/unchecked-patterns.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { requireRegistry } from '../../connection/open-registry.ts';
 import { wholeNumber } from '../../input/arguments.ts';
@@ -60,7 +61,9 @@ export async function openPart(
   options: EncodingOptions,
 ): Promise<PartEncoder | undefined> {
   const encoder = await openEncoder(part, cluster, topic, options);
-  for (const line of encoder?.schema.warnings() ?? []) printMessage(visibleLines(`warning: ${line}`));
+  if (encoder === undefined) return undefined;
+  rejectUncheckedPatterns(encoder.schema);
+  for (const line of encoder.schema.warnings()) printMessage(visibleLines(`warning: ${line}`));
   return encoder;
 }
 

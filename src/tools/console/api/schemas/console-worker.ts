@@ -12,6 +12,7 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import { stringifyExactJson } from '../../../../common/schemas/exact-json.ts';
 import { serveJobs } from '../../../../server/system/workers/serve-jobs.ts';
 import { compileFieldFilter, type FieldFilter } from '../../../inspect/field-filter/field-filter.ts';
+import { rejectUncheckedPatterns } from '../../../inspect/record-text/unchecked-patterns.ts';
 import { compileTextFilter } from '../../../inspect/search/text-filter.ts';
 import type { SchemaExample } from '../api-types.ts';
 import { AnySchemas, type MessageLookup } from './any-schemas.ts';
@@ -152,6 +153,7 @@ async function openEncoder({ part, choice: { subject, version, message }, file }
 
 async function encode(job: SchemaJob & { readonly json: string }): Promise<Buffer> {
   const { encoder } = await openEncoder(job);
+  rejectUncheckedPatterns(encoder.schema);
   const anySchemas = new AnySchemas(lookup, job.file?.files ?? []);
   const codec = anySchemas.codec(encoder.schema, encoder.codec.messageIndexes);
   for (;;) {
