@@ -15,6 +15,7 @@ import {
   securityProtocols,
   unmappedControllerListeners,
 } from '../config/listeners.ts';
+import type { MetadataImage } from '../metadata/image.ts';
 import { directoryConflict } from '../storage/formats.ts';
 import { clusterIdOf, decideIdentity } from './identity/identity.ts';
 import { MountGuard, type MountGuardDependencies } from './identity/mount-guard.ts';
@@ -42,6 +43,24 @@ export function checkConfiguration(config: BrokerConfig): void {
 /** The parts of `checkConfiguration`, which do not depend on each other. */
 export function configurationChecks(config: BrokerConfig): (() => unknown)[] {
   return [...authenticationChecks(config), () => configuredUsers(config), () => checkAuditFile(config)];
+}
+
+/**
+ * Without an authorizer, every user has full access whatever the ACLs say. A node with no trace of access control, such as one
+ * that opens a copy for inspection, is exempt. Throws SluiceError INVALID_CONFIG.
+ */
+export function checkAclsAreEnforced(config: BrokerConfig, { security }: MetadataImage): void {
+  if (security.acls.size === 0 || config.hasExplicitValue('authorizer.class.name')) return;
+  const hasAclOptions = config.get('super.users') !== '' || config.hasExplicitValue('allow.everyone.if.no.acl.found');
+  if (!hasAclOptions && !authenticatesRemoteClients(config)) return;
+  throw new SluiceError(
+    'INVALID_CONFIG',
+    'the cluster has ACLs, but this node would ignore them, because authorizer.class.name is not set',
+    {
+      remedy:
+        'Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer. To give every user full access, set the empty value: authorizer.class.name=',
+    },
+  );
 }
 
 /** Throws SluiceError INVALID_CONFIG. */

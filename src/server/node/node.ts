@@ -29,7 +29,7 @@ import { disk } from '../system/files/disk.ts';
 import { windowsFiles } from '../system/files/windows-files.ts';
 import { Rejections } from '../system/rejections.ts';
 import { BrokerRole } from './broker-role.ts';
-import { checkConfiguration } from './check-start.ts';
+import { checkAclsAreEnforced, checkConfiguration } from './check-start.ts';
 import { ControllerRole } from './controller-role.ts';
 import { createLogManager } from './create-log-manager.ts';
 import { createServices } from './create-services.ts';
@@ -272,6 +272,7 @@ class Node implements RunningNode {
     }
     await quorum.join(controller.prepareListeners(created));
     lifecycle.check();
+    checkAclsAreEnforced(staticConfig, quorum.quorum.image());
     directories.closeToOthers(logger);
     this.#configure(quorum.quorum);
     quorum.quorum.subscribe(() => this.#configure(quorum.quorum));

@@ -114,11 +114,11 @@ export const NODE_ACTIONS: readonly Action[] = [
     },
   },
   {
-    name: 'the options of the registry and the authorizer are removed for one start',
+    name: 'the registry and the authorizer are disabled for one start',
     beginsStopped: true,
     async run(site) {
       const { options } = site;
-      site.options = { ...options, 'sluice.schema.registry.enable': undefined, 'authorizer.class.name': undefined };
+      site.options = { ...options, 'sluice.schema.registry.enable': undefined, 'authorizer.class.name': '' };
       await site.start();
       site.options = options;
       await site.restart();

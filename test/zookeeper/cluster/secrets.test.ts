@@ -68,6 +68,21 @@ describe('secrets in ZooKeeper', { skip }, () => {
     rmSync(home, { recursive: true, force: true });
   });
 
+  it('include ACLs, which neither a restarted nor a new broker may ignore by accident', async () => {
+    const config = { 'zookeeper.set.acl': 'false', 'super.users': 'User:ANONYMOUS' };
+    const refusal = /the cluster has ACLs, but this node would ignore them/;
+    {
+      const authorizer = { 'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer' };
+      await using broker = await start('acls', { config: { ...config, ...authorizer } });
+      const sluice = new SluiceCommand({ brokers: `localhost:${broker.port}` });
+      await sluice.output(['acls', 'create', '--user', 'alice', '--produce-to', 'orders']);
+      const second = { ...config, 'node.id': '2', 'zookeeper.connect': `${ensemble.connect}/acls` };
+      await assert.rejects(start('acls-2', { config: second }), refusal);
+    }
+    await assert.rejects(start('acls', { config }), refusal);
+    await (await start('acls', { config: { ...config, 'authorizer.class.name': '' } })).close();
+  });
+
   it('may be in a chroot whose ancestors are read-only', async () => {
     const administrator = open('teams');
     await administrator.createRoot();

@@ -25,7 +25,7 @@ import {
 import { checkHttpStores } from '../../../../server/http/settings.ts';
 import { brokerConfigsOf, type MetadataImage } from '../../../../server/metadata/image.ts';
 import { metadataLogDirectory } from '../../../../server/metadata/quorums/metadata-log.ts';
-import { checkDirectories, configurationChecks } from '../../../../server/node/check-start.ts';
+import { checkAclsAreEnforced, checkDirectories, configurationChecks } from '../../../../server/node/check-start.ts';
 import { BrokerStatus } from '../../../../server/node/http/broker-status.ts';
 import { httpAddress } from '../../../../server/node/http/http-address.ts';
 import { openHttpListener } from '../../../../server/node/http/routes.ts';
@@ -84,9 +84,11 @@ async function startupProblems(config: BrokerConfig): Promise<SluiceError[]> {
   };
   await attempt(() => checkHttpListener(config));
   for (const check of configurationChecks(config)) await attempt(check);
-  const current = await attempt(() => withStoredConfigs(config));
+  const stored = await attempt(() => readStoredState(config));
   // A keystore may be a dynamic config, so the file alone could give false findings.
-  if (current === undefined) return problems;
+  if (stored === undefined) return problems;
+  const { current, image } = stored;
+  if (image !== undefined) await attempt(() => checkAclsAreEnforced(config, image));
   if (roleOf(config) === 'only')
     await attempt(() => checkSaslSettings(current, endpointsOf(controllerListeners(current))));
   for (const endpoint of endpointsOf(parseListeners(current))) await attempt(() => checkListener(current, endpoint));
@@ -100,14 +102,16 @@ function asProblem(error: unknown): SluiceError {
 }
 
 /** Checks the directories, and applies the dynamic configs that are stored in them. */
-async function withStoredConfigs(config: BrokerConfig): Promise<BrokerConfig> {
+async function readStoredState(
+  config: BrokerConfig,
+): Promise<{ readonly current: BrokerConfig; readonly image: MetadataImage | undefined }> {
   await checkDirectories(config, { ...dependencies, stateDirectory: stateDirectory() });
   const image = storedImage(config);
   if (image !== undefined && roleOf(config) === 'only') checkAgeOfMetadata(config, image);
   const live = new LiveConfig(config, nodeIdOf(config), dependencies);
   if (image !== undefined) live.apply(brokerConfigsOf(image, nodeIdOf(config)));
   await live.start();
-  return live.current;
+  return { current: live.current, image };
 }
 
 async function checkHttpListener(config: BrokerConfig): Promise<void> {
