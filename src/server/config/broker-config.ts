@@ -27,6 +27,9 @@ export interface GivenValue {
   readonly origin: string;
 }
 
+/** The origin of a value that the container image sets by itself. */
+export const IMAGE_DEFAULT = 'default of the image';
+
 /** Whether an option without effect will have one in a later version. */
 export type Inert = 'later' | 'never';
 

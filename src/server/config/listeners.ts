@@ -196,6 +196,15 @@ export function missingClientAuthOptions(config: BrokerConfig): string[] {
   return names.filter((name) => !config.hasExplicitValue(name));
 }
 
+/** Whether the broker-wide `ssl.client.auth` applies to a listener of this node, or of controllers that may share its file. */
+export function usesGeneralClientAuth(config: BrokerConfig): boolean {
+  const [parsed, protocols] = [parseListeners(config), securityProtocols(config)];
+  if (!parsed.ok || typeof protocols === 'string') return false;
+  return [...parsed.endpoints.map(({ listener }) => listener), ...controllerNames(config)].some(
+    (name) => protocols.get(name) === 'SSL' && !config.hasExplicitValue(listenerClientAuth(name)),
+  );
+}
+
 function listenerClientAuth(listener: string): string {
   return `listener.name.${listener.toLowerCase()}.ssl.client.auth`;
 }

@@ -61,3 +61,29 @@ test('an unmapped controller listener is allowed on loopback, beside an open lis
   ];
   for (const options of allowed) assert.equal(refusal({ 'node.id': '1', ...options }), undefined, options['listeners']);
 });
+
+test('ssl.client.auth=required is rejected if it applies to no listener, and both remedies work', () => {
+  const required = { listeners: 'SASL_SSL://:1', 'ssl.client.auth': 'required', 'node.id': '1' };
+  const withInternal = { listeners: 'CLIENT://:1,INTERNAL://:2', [MAP]: 'CLIENT:SASL_SSL,INTERNAL:SSL' };
+  const rejected: Record<string, string>[] = [
+    {},
+    { listeners: 'A://:1,B://:2', [MAP]: 'A:SASL_SSL,B:SASL_SSL' },
+    { ...withInternal, 'listener.name.internal.ssl.client.auth': 'required' },
+  ];
+  for (const options of rejected) {
+    const { message, remedy } = refusal({ ...required, ...options })!;
+    assert.match(message, /applies to no listener/);
+    for (const sentence of remedy!.split('. ')) {
+      const lines = Object.fromEntries(sentence.match(/\S+=\w+/g)!.map((line) => line.split('=')));
+      assert.equal(refusal({ ...required, ...options, ...lines }), undefined, sentence);
+    }
+  }
+  const allowed: Record<string, string>[] = [
+    withInternal,
+    { 'ssl.client.auth': 'requested' },
+    { listeners: 'SASL_PLAINTEXT://:1' },
+    { 'listener.name.sasl_ssl.ssl.client.auth': 'none' },
+    { [MAP]: 'SASL_SSL:SASL_SSL,CONTROLLER:SSL', 'process.roles': 'broker', 'controller.quorum.voters': '7@kafka:9093' },
+  ];
+  for (const options of allowed) assert.equal(refusal({ ...required, ...options }), undefined, JSON.stringify(options));
+});

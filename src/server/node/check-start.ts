@@ -6,14 +6,16 @@ import { checkAuditFile } from '../broker/audit/audit-output.ts';
 import { configuredUsers } from '../broker/authentication/first-users.ts';
 import { checkSaslSettings } from '../broker/authentication/sasl-settings.ts';
 import { endpointsOf } from '../broker/served-endpoints.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
+import { type BrokerConfig, IMAGE_DEFAULT } from '../config/broker-config.ts';
 import { usesZooKeeper } from '../config/controller-quorum.ts';
 import {
   authenticatesRemoteClients,
   brokerListeners,
+  missingClientAuthOptions,
   parseListeners,
   securityProtocols,
   unmappedControllerListeners,
+  usesGeneralClientAuth,
 } from '../config/listeners.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import { directoryConflict } from '../storage/formats.ts';
@@ -42,7 +44,25 @@ export function checkConfiguration(config: BrokerConfig): void {
 
 /** The parts of `checkConfiguration`, which do not depend on each other. */
 export function configurationChecks(config: BrokerConfig): (() => unknown)[] {
-  return [...authenticationChecks(config), () => configuredUsers(config), () => checkAuditFile(config)];
+  return [
+    ...authenticationChecks(config),
+    () => checkClientAuthApplies(config),
+    () => configuredUsers(config),
+    () => checkAuditFile(config),
+  ];
+}
+
+/** An operator who requires client certificates must not end up with passwords alone. */
+function checkClientAuthApplies(config: BrokerConfig): void {
+  const isRequested =
+    config.get('ssl.client.auth') === 'required' && config.given.get('ssl.client.auth')?.origin !== IMAGE_DEFAULT;
+  const lines = missingClientAuthOptions(config).map((name) => `${name}=required`);
+  if (!isRequested || lines.length === 0 || usesGeneralClientAuth(config)) return;
+  throw new SluiceError(
+    'INVALID_CONFIG',
+    'ssl.client.auth=required applies to no listener, because SASL_SSL listeners use only the listener-prefixed option',
+    { remedy: `To require certificates, set ${lines.join(' and ')}. To accept clients without one, set ssl.client.auth=none` },
+  );
 }
 
 /**

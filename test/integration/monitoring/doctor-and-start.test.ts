@@ -39,6 +39,11 @@ const REJECTED: Readonly<Record<string, Case>> = {
     const keyStore = nodes.path(1, 'tls', 'broker.pem');
     return { ...listener(nodes, 'SSL'), 'ssl.keystore.location': keyStore, 'ssl.client.auth': 'required' };
   },
+  'a demand for client certificates that no listener uses': async (nodes) => ({
+    ...(await REJECTED['client certificates without a truststore']!(nodes)),
+    ...listener(nodes, 'SASL_SSL'),
+    'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+  }),
   'OAuth without keys': (nodes) => ({
     ...listener(nodes, 'SASL_PLAINTEXT'),
     'sasl.enabled.mechanisms': 'OAUTHBEARER',

@@ -95,7 +95,8 @@ function rejectUnsupported(settings: ContainerSettings, { values }: BitnamiVaria
 }
 
 export function applyBitnamiTls(settings: ContainerSettings, { values }: BitnamiVariables): void {
-  settings.setDefault('ssl.client.auth', values.get('KAFKA_TLS_CLIENT_AUTH') ?? 'required', 'KAFKA_TLS_CLIENT_AUTH');
+  settings.setDefault('ssl.client.auth', values.get('KAFKA_TLS_CLIENT_AUTH'), 'KAFKA_TLS_CLIENT_AUTH');
+  settings.setDefault('ssl.client.auth', 'required');
   for (const [variable, value] of values) {
     const listener = LISTENER_CLIENT_AUTH.exec(variable)?.[1]?.toLowerCase();
     if (listener !== undefined) settings.setDefault(`listener.name.${listener}.ssl.client.auth`, value, variable);

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { disk } from '../../system/files/disk.ts';
 import { makeTemporaryDirectory } from '../../system/files/temporary-directory.ts';
 import type { BrokerConfig } from '../broker-config.ts';
+import { IMAGE_DEFAULT } from '../broker-config.ts';
 import { loadBrokerConfig } from '../load-broker-config.ts';
 import { containerSources } from './container-sources.ts';
 import { parseInitialTopics } from './initial-topics.ts';
@@ -180,6 +181,16 @@ test("Bitnami's keystores require client certificates by default, which a listen
   assert.deepEqual(config.getForListener('SASL_SSL', 'sasl.enabled.mechanisms'), ['PLAIN']);
   assert.deepEqual([config.get('ssl.keystore.location'), config.get('ssl.keystore.password')], [store, 'hush']);
   assert.equal(config.jaasFile?.path, jaas);
+});
+
+test("Bitnami's demand for client certificates differs from an operator's, which startup checks", () => {
+  mount('bitnami/kafka/config/certs/kafka.keystore.jks');
+  mount('bitnami/kafka/config/certs/kafka.truststore.jks');
+  const origin = (more: Variables) =>
+    load({ KAFKA_CFG_LISTENERS: 'SASL_SSL://:1', KAFKA_CLIENT_PASSWORDS: 'one', ...more }).given.get('ssl.client.auth')
+      ?.origin;
+  assert.equal(origin({}), IMAGE_DEFAULT);
+  assert.equal(origin({ KAFKA_TLS_CLIENT_AUTH: 'required' }), 'KAFKA_TLS_CLIENT_AUTH');
 });
 
 test("a stray Bitnami variable does not enable Bitnami's mTLS default in a non-Bitnami configuration", () => {

@@ -4,7 +4,7 @@ import { messageOf } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import { splitList } from '../../../common/base/text/split-list.ts';
 import { readSmallFile } from '../../system/files/referenced-files.ts';
-import type { GivenValue } from '../broker-config.ts';
+import { type GivenValue, IMAGE_DEFAULT } from '../broker-config.ts';
 import { canonicalOptionName } from '../broker-options.ts';
 import type { Environment } from '../config-providers.ts';
 import { decodeProperties, parseProperties } from '../properties-file.ts';
@@ -56,7 +56,7 @@ export class ContainerSettings {
     if (text !== undefined) this.values.set(name, { text, source: 'environment', origin });
   }
 
-  setDefault(name: string, text: string | undefined, origin = 'default of the image'): void {
+  setDefault(name: string, text: string | undefined, origin = IMAGE_DEFAULT): void {
     if (this.get(name) === undefined) this.set(name, text, origin);
   }
 
