@@ -12,6 +12,13 @@ const SECURED = {
   'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
 };
 
+const DEDICATED = {
+  listeners: 'CONTROLLER://:9093',
+  'node.id': '1',
+  'process.roles': 'controller',
+  'controller.quorum.voters': '1@kafka:9093',
+};
+
 const configWith = (more: Record<string, string>) => loadBrokerConfig({ overrides: { ...SECURED, ...more } });
 
 function refusal(more: Record<string, string>): SluiceError | undefined {
@@ -49,7 +56,21 @@ test('a secured node rejects an unmapped controller listener, and prints a map t
   }
 });
 
-test('an unmapped controller listener is allowed on loopback, beside an open listener, and without clients', () => {
+test('a dedicated controller rejects an unmapped listener if its options show a secured cluster', () => {
+  const signs: Record<string, string>[] = [
+    { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' },
+    { 'ssl.keystore.location': 'node.pem' },
+    { 'listener.name.controller.plain.sasl.jaas.config': 'PlainLoginModule required user_node="secret";' },
+    { [MAP]: 'CLIENT:SASL_SSL,CONTROLER:SSL' },
+  ];
+  for (const sign of signs) {
+    const { message, remedy } = refusal({ ...DEDICATED, ...sign })!;
+    assert.match(message, /anyone could change the cluster/);
+    assert.equal(refusal({ ...DEDICATED, ...sign, [MAP]: remedy!.split('=').at(-1)! }), undefined);
+  }
+});
+
+test('an unmapped controller listener is allowed on loopback, beside an open listener, and without security options', () => {
   const allowed: Record<string, string>[] = [
     { listeners: 'SASL_SSL://:9092,CONTROLLER://localhost:9093' },
     { listeners: 'SASL_SSL://:9092,CONTROLLER://[::1]:9093' },
@@ -57,7 +78,9 @@ test('an unmapped controller listener is allowed on loopback, beside an open lis
     { listeners: 'PLAINTEXT://localhost:9092,CONTROLLER://:9093' },
     { listeners: 'SSL://:9092,CONTROLLER://:9093', 'ssl.client.auth': 'requested' },
     { listeners: 'SASL_SSL://:9092', 'process.roles': 'broker', 'controller.quorum.voters': '7@kafka:9093' },
-    { listeners: 'CONTROLLER://:9093', 'process.roles': 'controller', 'controller.quorum.voters': '1@kafka:9093' },
+    DEDICATED,
+    { ...DEDICATED, [MAP]: 'INTERNAL:PLAINTEXT,SSL:SSL' },
+    { ...DEDICATED, [MAP]: 'CLIENT:SASL_SSL', listeners: 'CONTROLLER://localhost:9093' },
   ];
   for (const options of allowed) assert.equal(refusal({ 'node.id': '1', ...options }), undefined, options['listeners']);
 });
@@ -83,7 +106,11 @@ test('ssl.client.auth=required is rejected if it applies to no listener, and bot
     { 'ssl.client.auth': 'requested' },
     { listeners: 'SASL_PLAINTEXT://:1' },
     { 'listener.name.sasl_ssl.ssl.client.auth': 'none' },
-    { [MAP]: 'SASL_SSL:SASL_SSL,CONTROLLER:SSL', 'process.roles': 'broker', 'controller.quorum.voters': '7@kafka:9093' },
+    {
+      [MAP]: 'SASL_SSL:SASL_SSL,CONTROLLER:SSL',
+      'process.roles': 'broker',
+      'controller.quorum.voters': '7@kafka:9093',
+    },
   ];
   for (const options of allowed) assert.equal(refusal({ ...required, ...options }), undefined, JSON.stringify(options));
 });

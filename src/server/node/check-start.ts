@@ -13,6 +13,7 @@ import {
   brokerListeners,
   missingClientAuthOptions,
   parseListeners,
+  type SecurityProtocol,
   securityProtocols,
   unmappedControllerListeners,
   usesGeneralClientAuth,
@@ -61,7 +62,9 @@ function checkClientAuthApplies(config: BrokerConfig): void {
   throw new SluiceError(
     'INVALID_CONFIG',
     'ssl.client.auth=required applies to no listener, because SASL_SSL listeners use only the listener-prefixed option',
-    { remedy: `To require certificates, set ${lines.join(' and ')}. To accept clients without one, set ssl.client.auth=none` },
+    {
+      remedy: `To require certificates, set ${lines.join(' and ')}. To accept clients without one, set ssl.client.auth=none`,
+    },
   );
 }
 
@@ -102,14 +105,25 @@ function authenticationChecks(config: BrokerConfig): (() => unknown)[] {
 function checkControllerIsMapped(config: BrokerConfig): void {
   const [open] = unmappedControllerListeners(config);
   const protocols = securityProtocols(config);
-  if (open === undefined || typeof protocols === 'string' || !authenticatesRemoteClients(config)) return;
+  if (open === undefined || typeof protocols === 'string' || !isSecured(config, protocols)) return;
   const { listener } = open;
   const map = [...protocols].map((entry) => entry.join(':')).join(',');
   throw new SluiceError(
     'INVALID_CONFIG',
-    `clients must authenticate, but anyone could change the cluster through the controller listener ${listener}://${formatEndpoint(open)}, which is PLAINTEXT because listener.security.protocol.map does not name it`,
+    `security is configured, but anyone could change the cluster through the controller listener ${listener}://${formatEndpoint(open)}, which is PLAINTEXT because listener.security.protocol.map does not name it`,
     {
       remedy: `Secure it: map ${listener} to SASL_SSL, or to SSL with ssl.client.auth=required (docs/guides/security.md#controller-listener-security). All nodes must use the same protocol, so to keep a running cluster working, restrict the port to its nodes and set listener.security.protocol.map=${map}`,
     },
+  );
+}
+
+/** A dedicated controller has no client listeners to judge by, but its other options show what the cluster uses. */
+function isSecured(config: BrokerConfig, protocols: ReadonlyMap<string, SecurityProtocol>): boolean {
+  if (config.get('process.roles').includes('broker')) return authenticatesRemoteClients(config);
+  return (
+    config.get('authorizer.class.name') !== '' ||
+    [...config.given.keys()].some((name) => /(sasl\.jaas\.config|^ssl\.keystore\.(location|key))$/.test(name)) ||
+    // The default map has entries such as SSL:SSL.
+    [...protocols].some(([name, protocol]) => protocol !== 'PLAINTEXT' && name !== protocol)
   );
 }

@@ -34,6 +34,13 @@ const REJECTED: Readonly<Record<string, Case>> = {
     'controller.listener.names': 'CONTROLLER',
     'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
   }),
+  'a dedicated controller with ACLs whose listener is not mapped': () => ({
+    'process.roles': 'controller',
+    listeners: 'CONTROLLER://:0',
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': '1@127.0.0.1:1',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  }),
   'client certificates without a truststore': async (nodes) => {
     await nodes.command(1).output(['certificates', 'create', '--dir', nodes.path(1, 'tls'), '--host', '127.0.0.1']);
     const keyStore = nodes.path(1, 'tls', 'broker.pem');
