@@ -142,6 +142,21 @@ export function testQuotas(context: Context): void {
 }
 
 export function testLogout(context: Context): void {
+  it('does not ask for a password over plain HTTP from another machine', async () => {
+    const { secure, page } = context();
+    const remote = 'http://console.example';
+    await page.page.context().clearCookies();
+    await page.page.route(`${remote}/**`, async (route) =>
+      route.fulfill({ response: await route.fetch({ url: route.request().url().replace(remote, secure.url) }) }),
+    );
+    await page.open({ url: remote }, '/users');
+    await page.page.getByRole('alert').getByText('accepts passwords only over HTTPS').waitFor();
+    assert.equal(await page.page.locator('input').count(), 0);
+    await page.open(secure, '/users');
+    await page.field('Password').waitFor();
+    await page.page.unrouteAll({ behavior: 'ignoreErrors' });
+  });
+
   it('ends the session on logout, and reports a failed logout', async () => {
     const { secure, page } = context();
     await page.page.context().clearCookies();

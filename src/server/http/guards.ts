@@ -63,6 +63,21 @@ export function checkOrigin({ request: { method, headers } }: Exchange): void {
   }
 }
 
+/**
+ * Throws a RequestError if the browser uses plain HTTP across the network. The page's origin decides, because a proxy that
+ * terminates TLS and a forwarded port also connect over plain HTTP. Call `checkOrigin` first.
+ */
+export function checkSecureOrigin({ request, sender }: Exchange): void {
+  const { protocol, hostname } = new URL(request.headers.origin!);
+  if (sender.isSecure || protocol === 'https:' || isLoopback(hostname) || hostname.endsWith('.localhost')) return;
+  throw new RequestError(
+    403,
+    'HTTPS_REQUIRED',
+    'The console accepts passwords only over HTTPS or on localhost.',
+    'Set sluice.http.ssl.keystore.location, or use an HTTPS proxy or an SSH tunnel (docs/guides/console.md#tls).',
+  );
+}
+
 function isSameOrigin({ origin, host }: IncomingHttpHeaders): boolean {
   if (origin === undefined || host === undefined || !URL.canParse(origin)) return false;
   const { protocol, host: originHost } = new URL(origin);

@@ -87,6 +87,24 @@ describe('a console with users', () => {
     );
   });
 
+  it('accepts a password only from a page that is served over HTTPS or on localhost', async () => {
+    const logInAt = (origin: string, more = {}) => {
+      const headers = { 'content-type': 'application/json', origin, host: new URL(origin).host, ...more };
+      return page.send('POST', '/api/session', headers, '{"user":"admin","password":"right"}');
+    };
+    for (const origin of ['http://10.0.0.1:8092', 'http://console.example', 'http://localhost.example']) {
+      const { status, headers, text } = await logInAt(origin);
+      assert.deepEqual(
+        [status, headers['set-cookie'], JSON.parse(text).error.code],
+        [403, undefined, 'HTTPS_REQUIRED'],
+      );
+    }
+    for (const origin of ['https://console.example', 'http://localhost:1', 'http://[::1]:1', 'http://sluice.localhost'])
+      assert.equal((await logInAt(origin)).status, 200, origin);
+    // This proxy rewrites the origin.
+    assert.equal((await logInAt('http://sluice:8092', { 'x-forwarded-proto': 'https' })).status, 200);
+  });
+
   it('manages users, ACLs and quotas', async () => {
     const session = await logIn('admin', 'right');
     assert.deepEqual(session.features, {

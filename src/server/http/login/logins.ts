@@ -1,7 +1,7 @@
 /** Maps each request to the cluster connection it may use, and starts and ends sessions. */
 import { text } from '../../../client/base/arguments.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
-import { checkLocal } from '../guards.ts';
+import { checkLocal, checkSecureOrigin } from '../guards.ts';
 import type { Exchange } from '../listener.ts';
 import { invalidRequest, RequestError } from '../request-error.ts';
 import type { ConsoleSettings } from '../settings.ts';
@@ -72,6 +72,7 @@ export class Logins<Connection extends UserConnection> {
   /** Reads the user and the password from the body. */
   async logIn(exchange: Exchange): Promise<UserSession<Connection> | undefined> {
     const sessions = await this.#sessionsFor(exchange);
+    checkSecureOrigin(exchange);
     const body = await readJson(exchange.request, this.#dependencies.clock, MAX_LOGIN_BYTES);
     const login = checkedBody<PasswordLogin>(body, { user: text, password: text }, { mechanism: text });
     const token = await sessions.logIn(login, exchange.sender);

@@ -4,7 +4,7 @@ import { fullPath } from '../browser/base-path.ts';
 import { logIn, logInWithProvider } from '../browser/session.ts';
 import { useSubmit } from '../browser/submit.ts';
 import { Button, Select, TextField } from '../components/controls.tsx';
-import { ErrorMessage } from '../components/messages.tsx';
+import { ErrorMessage, Message } from '../components/messages.tsx';
 import { firstAddress, Name } from '../components/text.tsx';
 
 const AUTOMATIC = '';
@@ -22,8 +22,18 @@ export function LoginPage({ session }: { session: Session }) {
         ACLs determine what you can see and change.
       </p>
       {session.hasOidc && <ProviderForm />}
-      {session.mechanisms.length > 0 && <PasswordForm session={session} />}
+      {session.mechanisms.length > 0 && (window.isSecureContext ? <PasswordForm session={session} /> : <NeedsHttps />)}
     </main>
+  );
+}
+
+/** The server would reject the password, but only after it has crossed the network. */
+function NeedsHttps() {
+  return (
+    <Message tone="bad">
+      The console accepts passwords only over HTTPS or on localhost. Set <code>sluice.http.ssl.keystore.location</code>,
+      or use an HTTPS proxy or an SSH tunnel.
+    </Message>
   );
 }
 
