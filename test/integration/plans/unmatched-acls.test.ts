@@ -1,7 +1,8 @@
-/** `sluice acls create` with a rule that no client can match. */
+/** `sluice acls create` and the console with a rule that no client can match. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
+import { openConsole } from '../../harness/console/console-client.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../../harness/sluice/test-broker.ts';
 
@@ -46,4 +47,29 @@ test('acls create claims a loss of access exactly for the deny ACLs that match, 
     await run(`acls create --user ${user} --topic topic-0 --operation write`);
   const deletion = await run('acls delete --user *.shop.example --topic topic-0 --operation write --dry-run');
   assert.match(deletion.stderr, /User:\*\.shop\.example can no longer write/);
+});
+
+test('the console rejects a deny ACL that matches nothing, and keeps the ACL that it would replace', async () => {
+  await using broker = await startTestBroker({
+    config: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:ANONYMOUS',
+    },
+  });
+  await using page = await openConsole({ bootstrapServers: `127.0.0.1:${broker.port}` });
+  const acl = {
+    principal: 'User:bob',
+    permission: 'deny',
+    operation: 'read',
+    host: '*',
+    resourceType: 'topic',
+    resourceName: 'hr.',
+    patternType: 'prefixed',
+  };
+  await page.call('POST', '/api/acls', acl);
+  for (const change of [{ resourceName: 'hr.*' }, { principal: 'user:bob' }, { host: 'localhost' }]) {
+    for (const path of ['/api/plans/acls', '/api/acls'])
+      assert.equal(await page.failure('POST', path, { ...acl, ...change, replaces: acl }), 'INVALID_ARGUMENT');
+  }
+  assert.deepEqual(await page.call('GET', '/api/acls'), [acl]);
 });

@@ -1,6 +1,7 @@
 /** Detects ACLs whose host or principal matches no client. Brokers still store such ACLs, as Kafka does. */
 import type { Acl } from '../../../client/admin/acls.ts';
 import { canMatchHost } from '../../../common/security/acl-hosts.ts';
+import { aclNameWarnings } from '../../../common/security/acl-names.ts';
 
 export function unmatchedWarnings({ host, principal }: Acl): string[] {
   const warnings = canMatchHost(host)
@@ -12,8 +13,14 @@ export function unmatchedWarnings({ host, principal }: Acl): string[] {
   return problem === undefined ? warnings : [...warnings, problem];
 }
 
+/** An allow ACL that matches nothing is noticed at once, but such a deny ACL leaves the data open. */
+export function denialProblem(acl: Acl): string | undefined {
+  if (acl.permission !== 'deny') return undefined;
+  return [...aclNameWarnings([acl]), ...(matchesNoClient(acl) ? unmatchedWarnings(acl) : [])][0];
+}
+
 /** Whether that is certain. A name can contain a `*`, and Kafka's plugins have principal types of their own. */
-export function matchesNoClient({ host, principal }: Acl): boolean {
+function matchesNoClient({ host, principal }: Acl): boolean {
   return !canMatchHost(host) || (/^\s*user\s*:/i.test(principal) && !principal.startsWith('User:'));
 }
 

@@ -4,7 +4,7 @@ import { type Acl, createAcls as storeAcls } from '../../../../client/admin/acls
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
-import { aclNameWarnings, intendedPrefix } from '../../../../common/security/acl-names.ts';
+import { intendedPrefix } from '../../../../common/security/acl-names.ts';
 import {
   aclsOfPermissions,
   hasPermissions,
@@ -13,7 +13,7 @@ import {
   type UserPermissions,
 } from '../../../../common/security/user-permissions.ts';
 import { planAclChange } from '../../../inspect/plans/acls.ts';
-import { matchesNoClient, unmatchedWarnings } from '../../../inspect/plans/unmatched-acls.ts';
+import { denialProblem } from '../../../inspect/plans/unmatched-acls.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { invalidArgument } from '../../input/arguments.ts';
@@ -30,7 +30,7 @@ interface ChangeAclsOptions extends ResourceOptions, UserPermissions, SafetyOpti
 
 export async function createAcls(options: ChangeAclsOptions): Promise<void> {
   const acls = aclsOf(options);
-  if (options.deny) checkDenial(acls[0]!);
+  checkDenial(acls[0]!);
   await using cluster = await openCluster(options, 'sluice-acls');
   const isApproved = await approve(options, () => planAclChange(cluster, { created: acls }), 'never', 'warn');
   const prefix = intendedPrefix(acls[0]!);
@@ -40,9 +40,8 @@ export async function createAcls(options: ChangeAclsOptions): Promise<void> {
   printAcls(acls, options.json);
 }
 
-/** An allow ACL that matches nothing is noticed at once, but such a deny ACL leaves the data open. */
 function checkDenial(acl: Acl): void {
-  const [problem] = [...aclNameWarnings([acl]), ...(matchesNoClient(acl) ? unmatchedWarnings(acl) : [])];
+  const problem = denialProblem(acl);
   if (problem === undefined) return;
   const prefix = intendedPrefix(acl);
   const advice = prefix === undefined ? {} : { remedy: `--topic ${prefix} --prefixed` };

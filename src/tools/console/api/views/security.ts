@@ -22,6 +22,7 @@ import { type AclChange, planAclChange } from '../../../inspect/plans/acls.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
 import { planQuotaRemoval, planQuotas } from '../../../inspect/plans/quotas.ts';
 import { validated } from '../../../inspect/plans/rejections.ts';
+import { denialProblem } from '../../../inspect/plans/unmatched-acls.ts';
 import { planPassword, planUserDeletion, type UserDeletionPlan } from '../../../inspect/plans/users.ts';
 import { DEFAULT_ENTITY, readQuotas } from '../../../inspect/views/quotas.ts';
 import type { Acl, ChangePermissionsRequest, CreateAclRequest, Done, Quota, QuotaEntity, User } from '../api-types.ts';
@@ -197,6 +198,8 @@ function aclIn(body: unknown): ClientAcl {
 
 function newAclIn(body: unknown): AclChange {
   const acl = aclIn(body);
+  const problem = denialProblem(acl);
+  if (problem !== undefined) throw new RequestError(400, 'INVALID_ARGUMENT', problem);
   const { replaces } = body as CreateAclRequest;
   const old = replaces === undefined ? [] : [aclIn(replaces)];
   return { created: [acl], deleted: old.filter((each) => !isDeepStrictEqual(each, acl)) };
