@@ -41,6 +41,11 @@ export function decimalTextInDefault(field: Field): string | undefined {
   return writer.encode(field) && writer.decimalText;
 }
 
+/** Whether the default is certainly a mistake. One of only digits may really be meant as bytes: with scale 2, "2" is 0.50. */
+export function hasTextDefault(field: Field): boolean {
+  return /\D/.test(decimalTextInDefault(field) ?? '');
+}
+
 export function defaultRemedy(field: Field): string {
   return `Give ${field.name} a default of its type${field.default === null ? ', or make the type a union with "null"' : ''}.`;
 }

@@ -89,8 +89,12 @@ test('a property that is not in the schema is rejected unless it holds no data',
   assertCarried({ unset: undefined, method: () => 1 }, { note: null }, note);
 });
 
-test('a decimal that does not mean what it says is reported by its field, and a text default is never written', () => {
+test('a decimal that does not mean what it says is reported by its field, and a text default is never written or read', () => {
   const warnings = (field: object) => avroFormat.warnings!(parse({ name: 'v', ...field }), undefined).join('\n');
+  const readOldRecord = (field: object) =>
+    parse()
+      .codec({ reader: parse({ name: 'v', ...field }) })
+      .decode(Buffer.alloc(0));
   for (const field of [
     { type: decimal(2), default: '0.00' },
     { type: ['null', decimal(2)], default: 'null' },
@@ -99,7 +103,13 @@ test('a decimal that does not mean what it says is reported by its field, and a 
     assert.match(warnings(field), /^R\.v: Avro takes the characters of the default/);
     const codec = parse({ name: 'v', ...field }).codec();
     assert.throws(() => codec.encode({}), /R\.v: the field is missing, and its default is text/);
+    assert.throws(() => readOldRecord(field), /R\.v: the record lacks this field, and its default is text/);
   }
+  assert.deepEqual(readOldRecord({ type: decimal(2), default: '\u0000' }), { v: '0.00' });
+  assert.deepEqual(readOldRecord({ type: ['null', decimal(2)], default: null }), { v: null });
+  const mistaken = parse({ name: 'v', type: decimal(2), default: '0.00' });
+  const complete = holding(decimal(2)).codec({ reader: mistaken });
+  assert.deepEqual(complete.decode(complete.encode({ v: '1.50' })), { v: '1.50' });
   const digits = { type: decimal(2), default: '2' };
   assert.match(warnings(digits), /^R\.v: Avro takes/);
   const codec = parse({ name: 'v', ...digits }).codec();

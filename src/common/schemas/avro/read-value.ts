@@ -5,7 +5,7 @@ import { shortestFloat } from '../shortest-float.ts';
 import { ValueError } from '../value-error.ts';
 import { matchingFields } from './compare.ts';
 import { branchesFor, conversionOf, describeMeaning, isReadable } from './conversions.ts';
-import { defaultOf, MAX_DEFAULT_VALUES } from './defaults.ts';
+import { defaultOf, hasTextDefault, MAX_DEFAULT_VALUES } from './defaults.ts';
 import { Input } from './input.ts';
 import { logicalTypeOf } from './logical-types.ts';
 import { fieldsReader, type Read, type ReadStep } from './record-code.ts';
@@ -96,6 +96,10 @@ export class ValueReaders {
   #default(field: Field): Read {
     if (field.default === undefined)
       return failing("the record lacks this field, and the reader's schema has no default for it");
+    if (hasTextDefault(field))
+      return failing(
+        'the record lacks this field, and its default is text. Write "\\u0000" for zero, or null without quotes',
+      );
     const read = this.of(field.type, field.type);
     return () => read(new Input(defaultOf(field), 0, MAX_DEFAULT_VALUES), 0);
   }

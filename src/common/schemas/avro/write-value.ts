@@ -4,7 +4,7 @@ import { types } from 'node:util';
 import { clipText } from '../../base/text/clip-text.ts';
 import { opaqueTypeOf } from '../opaque-objects.ts';
 import { ValueError } from '../value-error.ts';
-import { decimalTextInDefault, defaultOf } from './defaults.ts';
+import { defaultOf, hasTextDefault } from './defaults.ts';
 import { checkDepth } from './input.ts';
 import { logicalTypeOf } from './logical-types.ts';
 import { fieldsWriter, type Write } from './record-code.ts';
@@ -72,10 +72,9 @@ export class ValueWriters {
 
   #field(field: Field): { name: string; write: Write; writeMissing: Write } {
     const write = this.of(field.type);
-    // A default of only digits may really be meant as bytes: with scale 2, "2" is 0.50.
-    const hasTextDefault = /\D/.test(decimalTextInDefault(field) ?? '');
+    const isDefaultText = hasTextDefault(field);
     const writeMissing: Write = (output, _, depth) => {
-      if (hasTextDefault)
+      if (isDefaultText)
         throw new ValueError('the field is missing, and its default is text, not the bytes of a decimal');
       if (field.default !== undefined) output.fixed(defaultOf(field));
       else if (isNullable(field.type)) write(output, null, depth);
