@@ -1,16 +1,17 @@
 /**
  * Handles the offsets of deleted topics. Each offset stores its topic id, so responses omit it as soon as the topic is
  * deleted, whether or not its tombstone can be written. A missing topic alone does not justify a tombstone, because a
- * repair may restore it: either the shard has seen the deletion, or another topic has the name.
+ * repair may restore it: either the shard has seen the deletion, or another topic has the name. Other such offsets
+ * expire after the retention time.
  */
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import type { MetadataDelta } from '../../../metadata/delta.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
 import type { GroupContext, GroupResult, GroupServices } from '../group-type.ts';
 import { OFFSET_COMMIT } from './committed-offsets.ts';
-import { MAX_TOMBSTONES_PER_SLICE } from './expiry.ts';
 
 const TASK_KEY = 'deleted-topics';
+export const MAX_TOMBSTONES_PER_SLICE = 500;
 /** All shards write this many tombstones in the event loop turn of the deletion, and the rest in time slices. */
 const MAX_FIRST_TOMBSTONES = 50;
 

@@ -1,8 +1,9 @@
 /**
  * Expires old offsets and empty groups, and deletes the offsets of deleted groups.
  *
- * An offset expires only if `offsets.retention.minutes` is set, or its commit had a retention time. Otherwise it becomes *stale*
- * when Kafka would expire it: its group still resumes there, but monitoring ignores it, and it is deleted when memory runs short.
+ * An offset expires only if `offsets.retention.minutes` is set, its commit had a retention time, or its topic is gone. Otherwise it
+ * becomes *stale* when Kafka would expire it: its group still resumes there, but monitoring ignores it, and it is deleted when
+ * memory runs short.
  */
 
 import { pushAll } from '../../../../common/base/collections/push-all.ts';
@@ -13,6 +14,7 @@ import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
 import { canBeReplaced, type Group } from '../group.ts';
 import type { GroupContext } from '../group-type.ts';
 import { type CommittedOffset, OFFSET_COMMIT } from './committed-offsets.ts';
+import { isDeletedTopic, MAX_TOMBSTONES_PER_SLICE } from './deleted-topics.ts';
 
 interface GroupOffset extends TopicPartition {
   readonly committed: CommittedOffset;
@@ -23,9 +25,8 @@ interface OldOffset extends GroupOffset {
   readonly sinceMs: Timestamp;
 }
 
-/** A slice ends with the group that reaches one of these limits. */
+/** A slice ends with the group that reaches this limit, or MAX_TOMBSTONES_PER_SLICE. */
 const MAX_VISITS_PER_SLICE = 10_000;
-export const MAX_TOMBSTONES_PER_SLICE = 500;
 
 /**
  * Creates tombstones for expired offsets, and for empty groups that have no offsets left. The retention time counts
@@ -67,20 +68,25 @@ export function evictStaleOffsets(context: GroupContext, groupId: string): Coord
 }
 
 export function staleOffsetsOf(context: GroupContext, group: Group): OldOffset[] {
-  return oldOffsetsOf(context, group).filter(({ committed }) => !mayExpire(context, committed));
+  return oldOffsetsOf(context, group).filter((offset) => !mayExpire(context, offset));
 }
 
 export function isStale(context: GroupContext, group: Group, offset: GroupOffset): boolean {
-  return !mayExpire(context, offset.committed) && unusedSince(context, group, offset) !== undefined;
+  return !mayExpire(context, offset) && unusedSince(context, group, offset) !== undefined;
 }
 
 function expireGroup(context: GroupContext, group: Group, records: CoordinatorRecord[]): void {
-  const expired = oldOffsetsOf(context, group).filter(({ committed }) => mayExpire(context, committed));
+  const expired = oldOffsetsOf(context, group).filter((offset) => mayExpire(context, offset));
   deleteOffsets(context, group, expired, records);
 }
 
-function mayExpire({ config }: GroupContext, { expireTimestamp }: CommittedOffset): boolean {
-  return expireTimestamp !== -1 || config().hasExplicitValue('offsets.retention.minutes');
+/** Nothing else deletes the offsets of a topic whose deletion the coordinator has missed. */
+function mayExpire(context: GroupContext, { topic, committed }: GroupOffset): boolean {
+  return (
+    committed.expireTimestamp !== -1 ||
+    context.config().hasExplicitValue('offsets.retention.minutes') ||
+    isDeletedTopic(context, topic, committed.topicId)
+  );
 }
 
 /** Adds tombstones for these offsets, and for an empty group that has no others. */

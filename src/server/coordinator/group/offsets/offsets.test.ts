@@ -127,12 +127,14 @@ describe('committed offsets', () => {
     assert.deepEqual(measured(), ['g']);
   });
 
-  it('cause no metric series if their coordinator missed the deletion of their topic', async () => {
+  it('cause no metric series, and expire with their group, if their coordinator missed the deletion of their topic', async () => {
     const broker = await SimulatedGroupBroker.create();
     await commit(broker, 1);
     broker.image = applyRecords(broker.image, [newRecord('removeTopic', { topicId: TEST_TOPIC_ID })], 2, 0).image;
-    await passHours(broker, 8 * 24);
-    assert.deepEqual([...broker.coordinator.progress()], []);
+    await broker.advance(167 * HOUR_MS);
+    assert.deepEqual([[...broker.coordinator.progress()], await groups(broker)], [[], ['g Empty']]);
+    await passHours(broker, 25);
+    assert.deepEqual(await groups(broker), []);
   });
 
   it('expire at the retention time of their commit, even by default', async () => {
