@@ -123,6 +123,20 @@ test('loading hours of commits and compacting compressed batches fit in 256 MiB'
   container.assertSurvived();
 });
 
+test('validating batches that decompress to almost their limit fits in 256 MiB', { skip }, async (context) => {
+  const container = await Container.create(context);
+  await container.start([]);
+  await container.admin.createTopic({ name: 'events', partitions: 1 });
+  const channels = await container.connect(12, () => container.port);
+  const value = Buffer.alloc(100_000);
+  const records = range(500).map(() => ({ key: null, value, timestamp: Date.now() }));
+  for (const codec of [CODECS.zstd, CODECS.lz4, CODECS.gzip]) {
+    const batch = buildBatch({ codec, records });
+    await Promise.all(channels.map((channel) => send(channel, 0, batch)));
+  }
+  container.assertSurvived();
+});
+
 test('three brokers share one container memory limit, and keep replicating under producer backpressure', {
   skip,
 }, async (context) => {

@@ -9,7 +9,9 @@ import { type JobResult, type RecordJob, runJob } from './record-jobs.ts';
 const NICENESS = 3;
 
 serveJobs<RecordJob>(
-  (job, { transfer }): JobResult => {
+  async (job, { transfer }): Promise<JobResult> => {
+    // Node frees the collected output of native codecs on the event loop, which does not turn between jobs that arrive back to back.
+    await new Promise<void>((resolve) => systemClock.afterTurn(resolve));
     const startMs = systemClock.monotonicMs();
     const result = { ...runJob(job), threadMs: systemClock.monotonicMs() - startMs };
     // Copy it, because its memory may belong to Node's buffer pool or to the job.
