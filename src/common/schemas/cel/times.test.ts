@@ -74,7 +74,7 @@ test('a time is read back from its text, to the nanosecond', () => {
   );
 });
 
-test('a zone name counts only after an offset, as Go prints it', () => {
+test('an ambiguous zone name counts only after an offset, as Go prints it', () => {
   const noon = BigInt(Date.UTC(2026, 2, 1, 12)) * 1_000_000n;
   assert.equal(Time.parse('2026-03-01 12:00:00 +0000 UTC')?.nanos, noon);
   assert.equal(Time.parse('2026-03-01 14:00:00.000000001 +0200 CEST')?.nanos, noon + 1n);

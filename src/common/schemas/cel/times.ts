@@ -22,6 +22,8 @@ const MAX_TEXT_LENGTH = 40;
 const DURATION = /^-?(?:\d+(?:\.\d+)?(?:h|m|[mun]?s))+$/;
 /** Go prints the zone's name after the offset, as in `2026-03-01 12:00:00 +0000 UTC`. */
 const NAME_AFTER_OFFSET = /(?<=[+-]\d{4}) [A-Z]{3,4}$/;
+/** Without a zone after the time of day, `Date.parse` would use the machine's. It skips text in parentheses. */
+const HAS_ZONE = /^(?=.*\d{4})[^(]*\d:\d\d[:.\d]*(?: [AP]M| \d{4})? ?(?:Z|UT|GMT|[ECMP][SD]T|[+-]\d)/i;
 /** The years 1 to 9999, as in CEL. */
 const [MIN_SECONDS, MAX_SECONDS] = [-62_135_596_800n, 253_402_300_799n];
 
@@ -42,7 +44,7 @@ export class Time {
     return new Time('timestamp', BigInt(ms) * MS);
   }
 
-  /** Takes a duration such as `1h30m`, or an ISO 8601 date or time, which is in UTC unless it has an offset. */
+  /** Takes a duration such as `1h30m`, an ISO 8601 date or time, which is in UTC by default, or another time with a zone. */
   static parse(text: string): Time | undefined {
     if (text.length > MAX_TEXT_LENGTH) return undefined;
     if (DURATION.test(text)) {
@@ -51,9 +53,9 @@ export class Time {
         nanos += (BigInt(whole + fraction) * UNITS[unit!]!) / 10n ** BigInt(fraction.length);
       return new Time('duration', text.startsWith('-') ? -nanos : nanos, text);
     }
-    const ms = parseDate(text.replace(NAME_AFTER_OFFSET, ''));
+    const ms = parseDate(text.replace(NAME_AFTER_OFFSET, '')) ?? parseZonedTime(text);
     if (ms === undefined) return undefined;
-    const belowMs = /[.,]\d{3}(\d+)/.exec(text)?.[1] ?? '';
+    const belowMs = /:\d\d[.,]\d{3}(\d{1,6})/.exec(text)?.[1] ?? '';
     return new Time('timestamp', BigInt(ms) * MS + BigInt(belowMs.padEnd(6, '0')), text);
   }
 
@@ -71,6 +73,15 @@ export class Time {
     const whole = new Date(Number(seconds) * 1000).toISOString().slice(0, -'.000Z'.length);
     return `${whole}${fractionOf(this.nanos - seconds * SECOND)}Z`;
   }
+}
+
+/** Parses times such as the HTTP date `Sun, 01 Mar 2026 12:00:00 GMT`. */
+function parseZonedTime(text: string): number | undefined {
+  // `Date.parse` would take 2026-02-30 for 2 March.
+  const day = /^\d{4}-\d\d-\d\d/.exec(text)?.[0];
+  if (!HAS_ZONE.test(text) || (day !== undefined && parseDate(day) === undefined)) return undefined;
+  const ms = Date.parse(text);
+  return Number.isNaN(ms) ? undefined : ms;
 }
 
 function fractionOf(nanos: bigint): string {

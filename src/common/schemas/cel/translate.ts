@@ -23,6 +23,8 @@ const MAX_PATTERN_INSTRUCTIONS = 5000;
 
 const LOOPS = ['all', 'exists', 'exists_one', 'filter', 'map'];
 const TIME_EXAMPLES = { timestamp: '2026-03-01T12:00:00Z', duration: '1h30m' };
+/** ICU gives these abbreviations an unusual meaning, such as Bangladesh for BST and Alaska for AST. */
+const MISREAD_ZONE = /^(?:[ABNS]ST|ART|ECT)$/i;
 
 /** The functions whose cost is proportional to the size of their arguments, with their allowed argument counts. */
 const FUNCTIONS = arities([['has', 'size', 'int', 'double', 'string', 'bytes', 'bool', 'timestamp', 'duration'], [1]]);
@@ -166,8 +168,13 @@ class Translator {
     this.#checkCall(METHODS, name, args, Math.max(node.start, this.#source.text.indexOf(name, receiver.end)));
     if (LOOPS.includes(name)) return this.#loop(name, receiver, args[0]!, args[1]!);
     if (name === 'matches') return `_matches(${this.write(receiver)}, ${this.#pattern(args[0]!)})`;
-    if (name in TIME_PARTS)
+    if (name in TIME_PARTS) {
+      const [zone] = args;
+      // A rule is stored with its schema, so rejecting it would stop its producers.
+      if (this.#source.kind === 'filter' && zone?.op === 'value' && MISREAD_ZONE.test(String(zone.args)))
+        this.#fail(zone.start, 'this time zone is ambiguous', 'Use a name such as "Europe/London".');
       return `_timePart("${name}", ${[receiver, ...args].map((each) => this.write(each)).join(', ')})`;
+    }
     const written = args.map((argument) => this.#argument(argument, name)).join(', ');
     return `${this.#argument(receiver, name)}.${name}(${written})`;
   }
