@@ -84,6 +84,16 @@ test('tokens and config providers work, and other authentication is rejected by 
   assert.match((await sluice.run(list.split(' '))).stderr, /bearer.auth.credentials.source: is not supported/);
 });
 
+test('the console starts with a placeholder URL, and keeps a registry whose authentication is unsupported', async () => {
+  const registryOf = async (line: string) => {
+    const options = { commandConfig: file(line), json: false, registryLogin: false, schemaFile: [], keySchemaFile: [] };
+    return (await readSchemaSources(options)).registry;
+  };
+  assert.equal(await registryOf('schema.registry.url=https://{{ SR_ENDPOINT }}'), undefined);
+  const registry = await registryOf('bearer.auth.credentials.source=OAUTHBEARER');
+  assert.deepEqual([registry?.url, registry?.auth], [external.url, undefined]);
+});
+
 test('the file can be a pipe', async (context) => {
   const pipe = join(cwd, 'pipe');
   execFileSync('mkfifo', [pipe]);

@@ -59,20 +59,33 @@ interface NamedRegistry {
 
 /**
  * The registry of --registry, SLUICE_REGISTRY or the client properties file, in this order. As with the brokers, --profile
- * takes precedence over the variable. Credentials go only to the registry that their source names.
+ * takes precedence over the variable. Credentials go only to the registry that their source names. With `onIgnored`, a URL or
+ * credentials in the file that cannot be used are left out instead of causing an error.
  */
-export async function namedRegistry(options: RegistryFlags, usesFileAuth = true): Promise<NamedRegistry | undefined> {
+export async function namedRegistry(
+  options: RegistryFlags,
+  usesFileAuth = true,
+  onIgnored?: (error: SluiceError) => void,
+): Promise<NamedRegistry | undefined> {
+  const fromFile = <T>(read: () => T): T | undefined => {
+    try {
+      return read();
+    } catch (error) {
+      if (onIgnored === undefined || !(error instanceof SluiceError) || error.code !== 'INVALID_CONFIG') throw error;
+      return void onIgnored(error);
+    }
+  };
   const variable = process.env['SLUICE_REGISTRY'] || undefined;
   const given = options.registry ?? (options.profile === undefined ? variable : undefined);
-  const file = readRegistryFile(options, given);
+  const file = fromFile(() => readRegistryFile(options, given));
   const url = given ?? file?.url;
   if (url === undefined) return undefined;
   const isForOther = given === undefined && variable !== undefined && !overlaps(variable, url);
   const login = isForOther ? {} : await registryCredentials('SLUICE_REGISTRY');
   if (file === undefined) return { registry: { url, ...login }, isFromFile: false };
   const { path, properties } = file;
-  const auth =
-    login.auth ?? (usesFileAuth ? registryAuthIn(properties, path, () => targetCluster(options).sasl) : undefined);
+  const readAuth = () => registryAuthIn(properties, path, () => targetCluster(options).sasl);
+  const auth = login.auth ?? (usesFileAuth ? fromFile(readAuth) : undefined);
   const tls = { ...registryTlsIn(properties, path), ...login.tls };
   return { registry: { url, auth, tls }, isFromFile: given === undefined };
 }

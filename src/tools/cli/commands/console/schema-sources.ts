@@ -10,6 +10,7 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { builtInRegistryAt, namedRegistry } from '../../connection/open-registry.ts';
 import { invalidArgument } from '../../input/arguments.ts';
 import { readSchemaFiles } from '../../input/schema-files.ts';
+import { printWarning } from '../../output/output.ts';
 
 export interface SchemaSourceOptions extends RegistryFlags {
   readonly registryLogin: boolean;
@@ -48,7 +49,10 @@ export async function readSchemaSources(options: SchemaSourceOptions): Promise<S
 
 /** A file may name the built-in registry, which has to keep checking each user's own permissions. */
 async function externalRegistry(options: SchemaSourceOptions): Promise<SchemaSources['registry']> {
-  const named = await namedRegistry(options, !options.registryLogin);
+  // Most of the console needs no registry.
+  const named = await namedRegistry(options, !options.registryLogin, ({ message }) =>
+    printWarning(`ignoring ${message}`),
+  );
   if (!named?.isFromFile || options.registryLogin) return named?.registry;
   await using cluster = await openCluster(options, 'sluice-console');
   return (await builtInRegistryAt(named.registry.url, cluster, options)) === undefined ? named.registry : undefined;
