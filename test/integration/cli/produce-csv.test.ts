@@ -143,6 +143,12 @@ it('rejects a timestamp in seconds, unless the record has an offset', async () =
   assert.equal(await read('old', '-f', '%T '), '1777636800 1777636800 1777636000 1777636800 ');
 });
 
+it('warns once about an export whose timestamps are in seconds', async () => {
+  const line = '{"topic":"t","partition":0,"offset":0,"tstype":"create","ts":1777636800,"key":null,"payload":"a"}\n';
+  const { stderr } = await sluice.run(['produce', 'exported', '-f', 'json'], { input: line + line });
+  assert.match(stderr, /^warning: timestamp 1777636800 is sent as a time in 1970.*\n2 records/);
+});
+
 it('rejects deeply nested JSON before parsing it', async () => {
   const deep = `${'['.repeat(50_000)}${']'.repeat(50_000)}`;
   const why = /line \d: the JSON is nested more than 1,000 levels/;

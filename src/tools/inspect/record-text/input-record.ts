@@ -10,9 +10,14 @@ export function badInput(message: string, remedy = 'Correct the input, or change
   return new SluiceError('BAD_INPUT', message, { remedy });
 }
 
-/** Throws BAD_INPUT for a number that is probably in seconds (2001 to 2286), because it would mean early 1970. */
+/** In seconds, this range means 2001 to 2286. In milliseconds, it means early 1970. */
+export function seemsInSeconds(timestamp: number): boolean {
+  return timestamp >= 1e9 && timestamp <= 1e10;
+}
+
+/** Throws BAD_INPUT for a number that is probably in seconds. */
 export function checkMilliseconds(timestamp: number, terms: InputTerms): void {
-  if (!(timestamp >= 1e9 && timestamp <= 1e10)) return;
+  if (!seemsInSeconds(timestamp)) return;
   const [asMs, asSeconds] = [timestamp, timestamp * 1000].map((ms) => new Date(ms).toISOString());
   throw badInput(
     `the timestamp ${timestamp} seems to be in seconds: as milliseconds, it means ${asMs}`,

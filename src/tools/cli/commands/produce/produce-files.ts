@@ -11,7 +11,7 @@ import { stringifyWithBigints } from '../../../../common/base/text/json-number.t
 import { OutputClosedError } from '../../../../server/system/files/byte-sink.ts';
 import { knownLength, STANDARD_STREAM } from '../../../../server/system/files/byte-source.ts';
 import type { CellTypes } from '../../../inspect/record-text/csv-header.ts';
-import type { InputRecord } from '../../../inspect/record-text/input-record.ts';
+import { type InputRecord, seemsInSeconds } from '../../../inspect/record-text/input-record.ts';
 import { isBlank } from '../../../inspect/record-text/json-record.ts';
 import { untilAborted } from '../../../inspect/record-text/until-aborted.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -282,6 +282,14 @@ function recordReader(
     return { key, value };
   });
   const keepsPartitions = options.keepPartitions || (options.format !== 'json' && options.format !== 'csv');
+  let hasWarned = false;
+  // The parsers reject such a timestamp, except in an export.
+  const warnIfSeconds = (timestamp: InputRecord['timestamp']): InputRecord['timestamp'] => {
+    if (hasWarned || !seemsInSeconds(Number(timestamp))) return timestamp;
+    hasWarned = true;
+    printWarning(`timestamp ${timestamp} is sent as a time in 1970, because timestamps are in milliseconds`);
+    return timestamp;
+  };
   const finish = ({ key, value, ...rest }: InputRecord): ProducerRecord => ({
     // The topic in a line of `consume --json` is the one that the record was read from.
     topic: options.format === 'json' ? topic : (rest.topic ?? topic),
@@ -289,7 +297,7 @@ function recordReader(
     key: key ?? options.key ?? null,
     value: options.tombstones && value?.length === 0 ? null : value,
     headers: rest.headers === undefined ? headers : [...rest.headers, ...headers],
-    timestamp: rest.timestamp,
+    timestamp: warnIfSeconds(rest.timestamp),
   });
   return (piece) => {
     if (!Buffer.isBuffer(piece)) return finish(piece.read());
