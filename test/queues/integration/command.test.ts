@@ -378,6 +378,8 @@ describe('queues on three secured brokers', () => {
       ['queues add images text', 2, /is not JSON/],
       ['queues cancel images nothing', 1, /no unfinished job nothing/],
       ['queues schedule images nightly 1', 2, /either --every/],
+      ['queues schedule images nightly 1 --cron @daily --time-zone BST --dry-run', 1, /"BST" is ambiguous/],
+      ['queues schedule images nightly 1 --cron @daily --time-zone Europe/Londn --dry-run', 1, /Europe\/Londn/],
       ['queues retry images nothing', 1, /has no job nothing/],
       ['queues retry imagse 0-0', 1, /imagse is not a queue because it does not exist/],
       ['queues redrive images --id 17', 2, /such as 0:17/],

@@ -15,7 +15,8 @@ import {
   wantedConfigs,
 } from '../../../client/queue/queue-options.ts';
 import { QueueSetup } from '../../../client/queue/queue-setup.ts';
-import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
+import { messageOf, recoverWith, SluiceError } from '../../../common/base/errors.ts';
+import { checkUnambiguous, timesOf as scheduleTimesOf } from '../../../server/queues/jobs/schedule-times.ts';
 import type { NamedQueue } from '../job-search.ts';
 import { requireQueue, scheduleNotFound, withQueue } from '../jobs.ts';
 import { formatRateLimit } from '../views/queue.ts';
@@ -131,13 +132,27 @@ export function planRateLimit(group: string, limit: RateLimit | undefined): Plan
 export async function planSchedule(
   queue: NamedQueue,
   schedule: Record<'name' | 'when' | 'value', string>,
+  { cron, timeZone = 'UTC' }: { readonly cron?: string; readonly timeZone?: string },
 ): Promise<Plan> {
   const times = await timesOf(queue, schedule.name);
+  const isUnchanged = times !== undefined && times[0] === cron && times[1] === timeZone;
   return {
     action: `${times === undefined ? 'add' : 'replace'} the schedule ${schedule.name} of queue ${queue.topic}`,
     targets: [schedule],
+    refusal: cron === undefined || isUnchanged ? undefined : whyInvalid(cron, timeZone),
     identity: { [`schedule ${schedule.name}`]: times },
   };
+}
+
+/** Brokers have no dry run for schedules, so this repeats their checks. */
+function whyInvalid(cron: string, timeZone: string): string | undefined {
+  try {
+    checkUnambiguous({ cron, timeZone });
+    scheduleTimesOf({ cron, timeZone, everyMs: 0 });
+    return undefined;
+  } catch (error) {
+    return messageOf(error);
+  }
 }
 
 export async function planUnschedule(queue: NamedQueue, name: string): Promise<Plan> {

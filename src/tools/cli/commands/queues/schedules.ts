@@ -37,7 +37,7 @@ export async function schedule(queue: string, name: string, text: string, flags:
   const [when, value, options] = [timesOf(flags), checkedValue(text, flags), jobOptionsOf(flags)];
   await onQueue(queue, flags, async (jobs, _, cluster) => {
     const shown = { name, when: flags.cron ?? `every ${flags.every}`, value: text };
-    const makePlan = () => planSchedule({ cluster, topic: queue, group: flags.group ?? queue }, shown);
+    const makePlan = () => planSchedule({ cluster, topic: queue, group: flags.group ?? queue }, shown, flags);
     if (!(await approve(flags, makePlan))) return;
     await jobs.schedule(name, when, await encodeValue(cluster, queue, value, flags), options);
     printDone(flags, { queue, name }, `Scheduled ${name}.`);

@@ -292,8 +292,9 @@ async function schedule(request: ApiRequest): Promise<object> {
 }
 
 function planOfSchedule(request: ApiRequest): Promise<Plan> {
-  const { name, value, cron, everyMs = 0 } = scheduleOf(request);
-  return planSchedule(queueOf(request), { name, when: cron ?? `every ${formatExactDuration(everyMs)}`, value });
+  const { name, value, everyMs = 0, ...times } = scheduleOf(request);
+  const when = times.cron ?? `every ${formatExactDuration(everyMs)}`;
+  return planSchedule(queueOf(request), { name, when, value }, times);
 }
 
 function scheduleOf({ body }: ApiRequest): ScheduleRequest {
