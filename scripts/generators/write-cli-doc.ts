@@ -116,7 +116,7 @@ the current state.
 - Deleting records, resetting offsets and redriving dead letters use the previewed offsets. Records and partitions that were
   added since are left alone.
 - If the action would now apply to something else, it fails with \`PREVIEW_OUTDATED\`, changes nothing, and shows a new preview.
-  Examples are a recreated topic, a transaction that has ended, a reused job ID, a group that has committed offsets, and a new
+  Examples are a recreated topic, a transaction that has ended, a reused job ID, and a new
   schema version. To fence a producer whose transactions are too short to confirm, use \`transactions terminate --yes\`.
 - If the console could not preview an action, confirming tries the preview again and shows it. If it fails again, the action
   is applied unchecked, so that an outage does not block repairs.

@@ -51,24 +51,19 @@ export async function planGroupDeletion(cluster: Cluster, ids: readonly string[]
   });
   const missing = await inParallel(groups, { limit: CONCURRENT_REQUESTS }, (group) => missingDelete(cluster, group));
   const reasons = missing.filter((reason) => reason !== undefined);
-  const described = await withOffsets(cluster, groups);
   const plan = {
     action: `delete ${formatCounted(groups.length, 'group')} with all committed offsets`,
     targets: groups.map(({ id, type, state }) => ({ group: id, type, state })),
-    ...(await effectsOfLostOffsets(cluster, described)),
-    identity: Object.assign({}, ...described.map(groupIdentity)),
+    ...(await effectsOfLostOffsets(cluster, await withOffsets(cluster, groups))),
+    identity: Object.assign({}, ...groups.map(({ id, type }) => groupIdentity(id, type === 'share'))),
     errors,
   };
   return withRejectedParts(plan, reasons, { isAll: reasons.length === groups.length });
 }
 
-/**
- * A group has no unique ID, but without members, its offsets change only if someone has used or reset it. That does not hold
- * for a share group, whose start offsets the brokers advance.
- */
-function groupIdentity({ id, type, offsets }: Pick<GroupWithOffsets, 'id' | 'type' | 'offsets'>): Identity {
-  const positions = offsets.map(({ topic, partition, offset }) => `${partitionName(topic, partition)}@${offset}`);
-  return { [`group ${id}`]: type === 'share' ? type : positions.sort() };
+/** A group has no unique ID, and its offsets do not identify it, because a consumer can commit without being a member. */
+function groupIdentity(id: string, isShare: boolean): Identity {
+  return { [`group ${id}`]: isShare };
 }
 
 /** Brokers have no dry run for group changes, so plans check the permissions themselves. */
@@ -120,7 +115,10 @@ export async function planOffsetDeletion(
     })),
     ...(await effectsOfLostOffsets(cluster, [{ ...group, offsets }])),
     refusal: inUse ? `group ${group.id} has members that consume ${inUse.topic}` : await missingDelete(cluster, group),
-    identity: groupIdentity({ ...group, offsets }),
+    identity: await topicIdentity(
+      cluster,
+      offsets.map(({ topic }) => topic),
+    ),
   });
 }
 
@@ -129,9 +127,6 @@ export async function planReset(
   { group, isShare, target }: { readonly group: string; readonly isShare: boolean; readonly target: OffsetTarget },
   changes: readonly PlannedOffset[],
 ): Promise<Plan> {
-  const offsets = changes.flatMap(({ topic, partition, current }) =>
-    current === undefined ? [] : { topic, partition, offset: Number(current) },
-  );
   const topics = changes.map(({ topic }) => topic);
   const time = target.to === 'timestamp' ? target.timestamp : undefined;
   const isFuture = time !== undefined && time > cluster.dependencies.clock.wallMs();
@@ -156,7 +151,7 @@ export async function planReset(
     refusal: await missingRead(cluster, group),
     identity: {
       ...(await topicIdentity(cluster, topics)),
-      ...groupIdentity({ id: group, type: isShare ? 'share' : undefined, offsets }),
+      ...groupIdentity(group, isShare),
     },
     offsets: Object.fromEntries(changes.map(({ topic, partition, next }) => [partitionName(topic, partition), next])),
   });

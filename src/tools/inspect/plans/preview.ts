@@ -34,7 +34,9 @@ export function previewOf({ identity = {}, offsets }: Plan): Preview {
 export function whyOutdated(preview: Preview, current: Plan, remedy: string): SluiceError | undefined {
   const [name] = Object.entries(previewOf(current).digests).find(([key, now]) => preview.digests[key] !== now) ?? [];
   if (name === undefined) return undefined;
-  const reason = current.refusal ?? `${name} is not as previewed`;
+  // A preview that was harmless or rejected identifies nothing, so the first difference need not be what has changed.
+  const changed = Object.keys(preview.digests).length === 0 ? 'the effect of this action' : name;
+  const reason = current.refusal ?? `${changed} is not as previewed`;
   return new SluiceError('PREVIEW_OUTDATED', `${reason}, so nothing was changed`, { remedy });
 }
 

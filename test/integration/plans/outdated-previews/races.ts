@@ -151,6 +151,7 @@ const QUOTA = { user: 'NAME', quota: 'producer_byte_rate' };
 const RETENTION = ['PATCH /configs/topic/NAME', { set: { 'retention.ms': '3600000' } }] as const;
 const RESET = ['POST /groups/NAME/offsets', { to: 'latest', topics: [{ topic: 'NAME' }], dryRun: false }] as const;
 const RESET_LINE = 'groups reset-offsets NAME --topic NAME --to-latest --execute';
+const DELETE_OFFSETS_LINE = 'groups delete-offsets NAME --topic NAME --execute';
 const outdated = (what: string) => new RegExp(`${what} is not as previewed, so nothing was changed`);
 
 export const RACES: readonly Race[] = [
@@ -218,16 +219,32 @@ export const RACES: readonly Race[] = [
     requests: [RETENTION],
     prepare: all('topics create NAME --config retention.ms=1m'),
     meanwhile: all('topics alter NAME --config retention.ms=-1'),
-    refused: outdated('topic n\\d+x'),
+    refused: outdated('the effect of this action'),
   },
 
   {
-    title: 'the group commits',
-    requests: [['DELETE /groups/NAME'], RESET],
-    commands: ['groups delete NAME', RESET_LINE, 'groups delete-offsets NAME --topic NAME --execute'],
+    title: 'a consumer commits without being a member',
+    requests: [['DELETE /groups/NAME']],
+    commands: ['groups delete NAME', DELETE_OFFSETS_LINE],
     prepare: GROUP,
     meanwhile: all('groups reset-offsets NAME --topic NAME --to-offset 1 --execute'),
-    refused: outdated('group n\\d+x'),
+    check: hasOffsets(),
+  },
+  {
+    title: 'a consumer commits without being a member',
+    requests: [RESET],
+    commands: [RESET_LINE],
+    prepare: GROUP,
+    meanwhile: all('groups reset-offsets NAME --topic NAME --to-offset 1 --execute'),
+    check: hasOffsets(3n),
+  },
+  {
+    title: 'the topic is recreated',
+    requests: [RESET],
+    commands: [RESET_LINE, DELETE_OFFSETS_LINE],
+    prepare: GROUP,
+    meanwhile: all('topics delete NAME', GROUP),
+    refused: outdated('topic n\\d+x'),
   },
   {
     title: 'records arrive, also in a new partition',

@@ -37,11 +37,8 @@ export async function deleteOffsets(group: string, options: DeleteOffsetsOptions
       },
     );
   }
-  const readOffsets = async () => {
-    const all = isShare ? await shareGroupOffsets(cluster, group) : await admin.groupOffsets(group);
-    return all.filter((each) => isSelected(selections, each));
-  };
-  const offsets = await readOffsets();
+  const all = isShare ? await shareGroupOffsets(cluster, group) : await admin.groupOffsets(group);
+  const offsets = all.filter((each) => isSelected(selections, each));
   if (offsets.length === 0) {
     throw new SluiceError('NO_OFFSETS', `group ${group} has no committed offsets for ${options.topic.join(', ')}`, {
       remedy: `Run sluice groups describe ${group} to see its committed offsets.`,
@@ -50,7 +47,7 @@ export async function deleteOffsets(group: string, options: DeleteOffsetsOptions
   const remove = () => (isShare ? deleteTopicsOf(admin, group, offsets) : admin.deleteGroupOffsets(group, offsets));
   const plan = await planOffsetDeletion(cluster, { id: group, type, members }, offsets);
   const makePlan = async (_: boolean, isRecheck = false) =>
-    isRecheck ? planOffsetDeletion(cluster, { id: group, type, members }, await readOffsets()) : plan;
+    isRecheck ? planOffsetDeletion(cluster, { id: group, type, members }, offsets) : plan;
   await confirm(options, makePlan, 'terminal', 'warn');
   const outcomes = options.execute ? await remove() : [];
   const failed = new Set(outcomes.filter(({ ok }) => !ok).map((each) => partitionName(each.topic, each.partition)));
