@@ -155,8 +155,7 @@ export class HeldJob<V> implements Job<V> {
 
   progress(value: unknown): void {
     this.#requireQueue('progress');
-    // Progress is only displayed, so a NaN from dividing 0 by 0 must not fail the job.
-    const json = toJson(value, MAX_PROGRESS_BYTES, JSON.stringify);
+    const json = toJson(value, MAX_PROGRESS_BYTES, stringifyProgress);
     checked(
       'progress',
       value,
@@ -175,6 +174,11 @@ export class HeldJob<V> implements Job<V> {
     const { isQueue, isOnSluice, topic } = this.#lock.partition;
     if (!isQueue) throw isOnSluice ? notAQueue(topic) : needsSluice(call, 'job queues');
   }
+}
+
+/** Progress is only displayed, so neither a NaN from dividing 0 by 0 nor a large ID from the job's value may fail the job. */
+function stringifyProgress(value: unknown): string {
+  return JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? String(part) : part));
 }
 
 /** Returns an empty buffer if the value cannot be serialized within `maxBytes`. */

@@ -134,6 +134,18 @@ describe('jobs', { concurrency: true, timeout: 180_000 }, () => {
     );
   });
 
+  test('progress accepts NaN, and an ID that the job value holds as a bigint', async () => {
+    await using client = connect();
+    const queue = client.queue<{ id: bigint }>('large-ids', { attempts: 1 });
+    await queue.add({ id: 12345678901234567891n }, { id: 'a' });
+    void queue.process(async (job) => {
+      job.progress({ id: job.value.id, share: NaN });
+      await until('there is progress', async () => (await queue.get('a'))?.progress !== undefined);
+      return (await queue.get('a'))?.progress;
+    });
+    assert.deepEqual(await queue.result('a', WAIT), { id: '12345678901234567891', share: null });
+  });
+
   test('pending result() calls can exceed the capacity of one request', async () => {
     await using client = connect();
     const queue = client.queue<number, number>('results');
