@@ -1,7 +1,7 @@
 /**
  * Checks the Kafka column of the README's table of defaults. The Sluice column is checked, row by row, by
- * cluster/power-failures, src/server/controller/default-replication, src/testing/advance-time (two rows) and
- * simulation/programs/default-options (two rows).
+ * test/cluster/power-failures.test.ts, src/server/controller/default-replication.test.ts, src/testing/advance-time.test.ts
+ * (two rows) and test/simulation/programs/default-options.test.ts (two rows).
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
