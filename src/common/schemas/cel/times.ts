@@ -23,7 +23,8 @@ const DURATION = /^-?(?:\d+(?:\.\d+)?(?:h|m|[mun]?s))+$/;
 /** Go prints the zone's name after the offset, as in `2026-03-01 12:00:00 +0000 UTC`. */
 const NAME_AFTER_OFFSET = /(?<=[+-]\d{4}) [A-Z]{3,4}$/;
 /** Without a zone after the time of day, `Date.parse` would use the machine's. It skips text in parentheses. */
-const HAS_ZONE = /^(?=.*\d{4})[^(]*\d:\d\d[:.\d]*(?: [AP]M| \d{4})? ?(?:Z|UT|GMT|[ECMP][SD]T|[+-]\d)/i;
+const HAS_ZONE =
+  /^(?=.*(?:\d{4}|-[A-Z]{3}-\d\d ))[^(]*\d:\d\d[:.\d]*(?: [AP]M| \d{4})? ?(?:Z|UT|GMT|[ECMP][SD]T|[+-]\d)/i;
 /** The years 1 to 9999, as in CEL. */
 const [MIN_SECONDS, MAX_SECONDS] = [-62_135_596_800n, 253_402_300_799n];
 

@@ -72,6 +72,7 @@ test('times and durations compare as such, in any time zone of the machine', (co
     zoned: [
       'Sun, 01 Mar 2026 12:00:00 GMT',
       'Sun, 01 Mar 2026 13:00:00 +0100',
+      'Sunday, 01-Mar-26 12:00:00 GMT',
       'Sun Mar 01 07:00:00 EST 2026',
       'Sun Mar 1 13:00:00 2026 +0100',
       '2026-03-01 13:00:00 GMT+1',
