@@ -200,7 +200,7 @@ a pipe counts as written, even if the reader never reads it. If the reader is st
 SIGTERM, the command prints a warning and leaves its group without committing its last write. That write has about 4 KiB of records, or
 64 KiB if the reader has been fast until then.
 
-\`consume --group\` delivers at least once: it never skips a record, and it warns if it gives up a partition without
+\`consume --group\` writes every record at least once, and warns if it gives up a partition without
 having committed what it printed. A write that has failed is repeated by the next run, without a warning. A blocked
 output is backpressure, so the command stays in its group however slow the reader is. It warns when one write has
 been blocked for five minutes. A rebalance waits up to five minutes for
