@@ -127,3 +127,16 @@ test('an uncompressed batch of the maximum size with records of 100 bytes stays 
   const batch = costly(buildBatch({ records }));
   assert.ok(batch.costUs > 0 && isSurelyQuick([batch]));
 });
+
+test('an uncompressed batch of 8 MB stays on the fast path if it has one record, but not if it has very many', () => {
+  const topic = { ...defaultLogConfig, maxMessageBytes: 1e7 };
+  const isQuick = (count: number) => {
+    const record = { key: null, value: Buffer.alloc(8e6 / count), timestamp: 1 };
+    const records = buildBatch({ records: new Array(count).fill(record) });
+    const costUs = recordCostUs(topic, records, 1);
+    assert.ok(costUs > 0);
+    return isSurelyQuick([{ records, config: topic, costUs, logger: silentLogger }]);
+  };
+  assert.ok(isQuick(1));
+  assert.ok(!isQuick(40_000));
+});

@@ -25,6 +25,8 @@ const BYTES_PER_US = { read: 4000, unpack: 1000, gunzip: 400, fastCodec: 200, gz
 const MAX_FAST_LEVEL = 6;
 /** Assumed compression ratio. Most records compress less. */
 const ASSUMED_RATIO = 10;
+/** Validation skips keys and values, which fill a large uncompressed batch. Copying it to a thread would cost far more. */
+const MAX_PARSED_BYTES = 2 * 2 ** 20;
 const FROM_CLIENT = { origin: 'client' } as const;
 
 /** 0 if the topic needs only the header. */
@@ -40,7 +42,8 @@ export function recordCostUs(config: LogConfig, sent: Buffer, nowMs: Timestamp):
   const unpackSpeed = codec === CODECS.gzip ? BYTES_PER_US.gunzip : BYTES_PER_US.unpack;
   const unpackUs = codec === CODECS.none ? 0 : CODEC_CALL_US + bytes / unpackSpeed;
   const recordUs = rules.delaysDelivery === true ? RECORD_US.delayed : RECORD_US.plain;
-  const readUs = unpackUs + Math.abs(batch.recordCount(sent, 0)) * recordUs + bytes / BYTES_PER_US.read;
+  const parsedBytes = codec === CODECS.none ? Math.min(bytes, MAX_PARSED_BYTES) : bytes;
+  const readUs = unpackUs + Math.abs(batch.recordCount(sent, 0)) * recordUs + parsedBytes / BYTES_PER_US.read;
   return (reads ? readUs : 0) + (converts ? unpackUs + CODEC_CALL_US + bytes / speedOf(compression) : 0);
 }
 
