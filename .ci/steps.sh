@@ -106,7 +106,7 @@ system_packages() { # system_packages PACKAGE... : installs these and any missin
     wanted+=(libzstd-dev zlib1g-dev libssl-dev)
   command -v zsh >/dev/null || wanted+=(zsh)
   command -v fish >/dev/null || wanted+=(fish)
-  command -v javac >/dev/null || wanted+=(openjdk-17-jdk-headless)
+  command -v javac >/dev/null || wanted+=(openjdk-25-jdk-headless)
   command -v mvn >/dev/null || wanted+=(maven)
   command -v go >/dev/null || wanted+=(golang)
   python3 -m pip --version >/dev/null 2>&1 || wanted+=(python3 python3-pip)

@@ -44,6 +44,9 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/prepare-release
+      - uses: actions/setup-python@v6
+        with:
+          python-version: '3.15'
       - run: npm run release:step -- wheel
       - uses: actions/upload-artifact@v4
         with:

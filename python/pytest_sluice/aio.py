@@ -1,15 +1,11 @@
 """The cluster API for asyncio. A blocking call would stall a service that shares the test's event loop."""
 
-from typing import TYPE_CHECKING
+from typing import Unpack
 
 from .explore import AsyncScenario, explore_async
 from .threads import awaitable
 from .values import Exploration, ExploreOptions
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-    from .cluster import KafkaCluster
+lazy from .cluster import KafkaCluster
 
 __tracebackhide__ = True
 
@@ -17,7 +13,7 @@ __tracebackhide__ = True
 class AsyncKafkaCluster:
     """The methods of `KafkaCluster` as coroutines. They work on any asyncio event loop."""
 
-    def __init__(self, cluster: "KafkaCluster") -> None:
+    def __init__(self, cluster: KafkaCluster) -> None:
         self._cluster = cluster
         self.create_topic = awaitable(cluster.create_topic)
         self.produce = awaitable(cluster.produce)
@@ -43,6 +39,6 @@ class AsyncKafkaCluster:
         self.reset = awaitable(cluster.reset)
         self.call = awaitable(cluster.call)
 
-    async def explore(self, scenario: AsyncScenario, **options: "Unpack[ExploreOptions]") -> Exploration:
+    async def explore(self, scenario: AsyncScenario, **options: Unpack[ExploreOptions]) -> Exploration:
         """Like `KafkaCluster.explore`, for a scenario and a service that run on this event loop."""
         return await explore_async(self._cluster, scenario, options)

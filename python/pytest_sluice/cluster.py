@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing
 from http.client import HTTPConnection, HTTPException
 from traceback import walk_tb
-from typing import TYPE_CHECKING, Any, Literal, cast
+from typing import Any, Literal, Unpack, cast
 from urllib.parse import urlsplit
 
 from .aio import AsyncKafkaCluster
@@ -27,9 +27,6 @@ from .values import (
     Receipt,
     Record,
 )
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 # pytest then shows a failed call at the line of the test.
 __tracebackhide__ = True
@@ -195,7 +192,7 @@ class KafkaCluster:
         """Stops the fault injection started by `disturb` and returns its actions, oldest first."""
         return cast(list[DisturbanceAction], self.call("stopDisturbing"))
 
-    def explore(self, scenario: Scenario, **options: "Unpack[ExploreOptions]") -> Exploration:
+    def explore(self, scenario: Scenario, **options: Unpack[ExploreOptions]) -> Exploration:
         """Calls `scenario(cluster, run)` without faults, then once per fault point, each time with a new cluster.
 
         Raises `ExplorationFailure` for the first failure that a replay confirms.

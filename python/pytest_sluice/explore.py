@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextlib import ExitStack, closing, suppress
 from itertools import count
 from threading import Thread
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
@@ -19,9 +19,7 @@ from .output import Output
 from .run import AsyncRun, Run, Supervisor
 from .threads import awaitable
 from .values import Exploration, ExploreOptions
-
-if TYPE_CHECKING:
-    from .cluster import KafkaCluster
+lazy from .cluster import KafkaCluster
 
 __tracebackhide__ = True
 
@@ -31,7 +29,7 @@ Scenario = Callable[["KafkaCluster", Run], object]
 AsyncScenario = Callable[["KafkaCluster", AsyncRun], Awaitable[object]]
 
 
-def explore(cluster: "KafkaCluster", scenario: Scenario, options: ExploreOptions) -> Exploration:
+def explore(cluster: KafkaCluster, scenario: Scenario, options: ExploreOptions) -> Exploration:
     with closing(_Search(cluster, options)) as search:
         while supervisor := search.next_run():
             result = error = None
@@ -46,7 +44,7 @@ def explore(cluster: "KafkaCluster", scenario: Scenario, options: ExploreOptions
     return search.verdict()
 
 
-async def explore_async(cluster: "KafkaCluster", scenario: AsyncScenario, options: ExploreOptions) -> Exploration:
+async def explore_async(cluster: KafkaCluster, scenario: AsyncScenario, options: ExploreOptions) -> Exploration:
     with tracking_tasks(asyncio.get_running_loop()):
         search = _Search(cluster, options)
         try:
@@ -85,7 +83,7 @@ def _test_failure(error: BaseException) -> BaseException:
 
 
 class _Search:
-    def __init__(self, cluster: "KafkaCluster", options: ExploreOptions) -> None:
+    def __init__(self, cluster: KafkaCluster, options: ExploreOptions) -> None:
         self._cluster = cluster
         self._output: Output = cluster._output
         self._errors: dict[int, BaseException] = {}

@@ -8,15 +8,13 @@ from contextlib import AbstractContextManager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from threading import Event
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .errors import ClusterError
 from .instances import exit_error, instance, instance_on_loop
 from .threads import awaitable, in_thread
 from .values import Address
-
-if TYPE_CHECKING:
-    from .cluster import KafkaCluster
+lazy from .cluster import KafkaCluster
 
 __tracebackhide__ = True
 
@@ -35,7 +33,7 @@ class RunningService:
 class Run:
     """The second argument of a scenario."""
 
-    def __init__(self, supervisor: "Supervisor") -> None:
+    def __init__(self, supervisor: Supervisor) -> None:
         self._supervisor = supervisor
 
     def start(self, start: Callable[[], object]) -> RunningService:
@@ -53,7 +51,7 @@ class Run:
 class AsyncRun:
     """The second argument of an asyncio scenario."""
 
-    def __init__(self, supervisor: "Supervisor") -> None:
+    def __init__(self, supervisor: Supervisor) -> None:
         self._supervisor = supervisor
         self.proxy = awaitable(Run(supervisor).proxy)
 
@@ -64,7 +62,7 @@ class AsyncRun:
 
 
 class Supervisor:
-    def __init__(self, cluster: "KafkaCluster", describe: Callable[[BaseException], object]) -> None:
+    def __init__(self, cluster: KafkaCluster, describe: Callable[[BaseException], object]) -> None:
         self.cluster = cluster
         self._describe = describe
         self._open: Callable[[], AbstractContextManager[Any]] | None = None

@@ -6,18 +6,13 @@ from concurrent.futures import Future
 from contextvars import copy_context
 from functools import wraps
 from threading import Thread
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 __tracebackhide__ = True
 
-_Arguments = ParamSpec("_Arguments")
-_Result = TypeVar("_Result")
 
-
-def in_thread(
-    function: Callable[_Arguments, _Result], /, *args: _Arguments.args, **kwargs: _Arguments.kwargs
-) -> Future[_Result]:
-    outcome: Future[_Result] = Future()
+def in_thread[**P, R](function: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Future[R]:
+    outcome: Future[R] = Future()
     outcome.set_running_or_notify_cancel()
 
     def run() -> None:
@@ -32,9 +27,9 @@ def in_thread(
     return outcome
 
 
-def awaitable(method: Callable[_Arguments, _Result]) -> Callable[_Arguments, Coroutine[Any, Any, _Result]]:
+def awaitable[**P, R](method: Callable[P, R]) -> Callable[P, Coroutine[Any, Any, R]]:
     @wraps(method)
-    async def call(*args: _Arguments.args, **kwargs: _Arguments.kwargs) -> _Result:
+    async def call(*args: P.args, **kwargs: P.kwargs) -> R:
         return await asyncio.wrap_future(in_thread(method, *args, **kwargs))
 
     return call

@@ -32,7 +32,7 @@ export async function installMavenModules(archiveRoot: string, version: string):
 export function checkMaven(): void {
   if (findCommand('mvn') !== undefined) return;
   throw new Error(
-    'mvn is not on the PATH. Building the JUnit extension needs Maven and JDK 17 or later, even if your project uses Gradle ' +
+    'mvn is not on the PATH. Building the JUnit extension needs Maven 3.10 and JDK 25 or later, even if your project uses Gradle ' +
       'or the Maven wrapper. Install Maven, for example with "brew install maven" or "apt install maven".',
   );
 }

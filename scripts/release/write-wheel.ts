@@ -41,7 +41,7 @@ function metadataFiles(info: string, version: string, tag: string): ArchiveFile[
       'License: Apache-2.0',
       'Classifier: Framework :: Pytest',
       'Classifier: Typing :: Typed',
-      'Requires-Python: >=3.10',
+      'Requires-Python: >=3.15',
       'Requires-Dist: pytest>=8',
       'Description-Content-Type: text/markdown',
       '',

@@ -1,5 +1,5 @@
 name: Prepare Linux
-description: Gives the scripts in .ci the oldest supported Node, micromamba, cached downloads and network namespaces.
+description: Gives the scripts in .ci the oldest supported Node, the other toolchains, micromamba, cached downloads and network namespaces.
 
 inputs:
   cache-name:
@@ -13,6 +13,17 @@ runs:
       with:
         node-version: 20
         cache: npm
+    - uses: actions/setup-python@v6
+      with:
+        python-version: '3.15'
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
+    - uses: actions/setup-go@v6
+      with:
+        go-version: '1.27'
+        cache: false
     - uses: actions/cache@v4
       with:
         path: |

@@ -4,7 +4,8 @@ description: Installs Node and the dependencies, without caches that another wor
 runs:
   using: composite
   steps:
-    # The wheels contain this Node. Its npm supports trusted publishing, which needs 11.5.1 or later.
+    # The wheels contain this Node, and Node 26 would need libatomic, which manylinux does not guarantee.
+    # Its npm supports trusted publishing, which needs 11.5.1 or later.
     - uses: actions/setup-node@v5
       with:
         node-version: 24
