@@ -77,7 +77,7 @@ export function writeFrames(path: string, spec: FramesSpec): Frames {
 function text(bytes: number, seed: number): Buffer {
   const value = Buffer.alloc(bytes);
   let state = seed + 1;
-  for (let at = 0; at < bytes; ) {
+  for (let at = 0; at < bytes;) {
     state = (state * 1103515245 + 12345) % 2147483648;
     at += value.write(`${WORDS[Math.floor(state / 65536) % WORDS.length]} ${state % 100} `, at);
   }

@@ -90,7 +90,7 @@ async function startLoad({ bootstrap }: Broker, rate: number): Promise<() => Pro
 async function send(client: Client, topics: readonly string[], rate: number, signal: AbortSignal): Promise<void> {
   const producer = client.producer();
   let lastMs = performance.now();
-  for (let sent = 0; !signal.aborted; ) {
+  for (let sent = 0; !signal.aborted;) {
     await sleep(SEND_EVERY_MS);
     const nowMs = performance.now();
     // On a busy machine, some records are left out instead of sent later in a burst.

@@ -56,7 +56,7 @@ async function residentMebibytes(nodes: NodeProcesses): Promise<number> {
 async function peakMebibytes(nodes: NodeProcesses, workload: Promise<unknown>): Promise<number> {
   const finished = workload.then(() => true);
   let peak = 0;
-  for (let isFinished = false; !isFinished; ) {
+  for (let isFinished = false; !isFinished;) {
     isFinished = await Promise.race([finished, sleep(MEMORY_SAMPLE_MS, false)]);
     peak = Math.max(peak, await residentMebibytes(nodes));
   }

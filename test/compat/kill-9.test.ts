@@ -129,7 +129,7 @@ function startProducer(python: Invocation, bootstrap: string): TestProducer {
     acknowledged,
     waitForAcknowledgements: async (count) => {
       const deadline = performance.now() + ACKNOWLEDGEMENT_TIMEOUT_MS;
-      for (const wanted = acknowledged.length + count; acknowledged.length < wanted; ) {
+      for (const wanted = acknowledged.length + count; acknowledged.length < wanted;) {
         assert.deepEqual(failures, []);
         assert.equal(child.exitCode, null, 'the producer ended unexpectedly');
         assert.ok(

@@ -21,8 +21,8 @@ type CapturedClient = Exclude<ClientName, 'sluice' | 'sluice-kafkajs' | 'platfor
 /** Client names and versions as the files state them. */
 const CLIENTS: Readonly<Record<CapturedClient, string>> = {
   kcat: 'kcat 1.7.1 on librdkafka 2.0.2 (Debian)',
-  'confluent-kafka': 'confluent-kafka 2.16.1 on librdkafka 2.16.0',
-  'franz-go': 'franz-go 1.22.2',
+  'confluent-kafka': 'confluent-kafka 2.16.2 on librdkafka 2.16.0',
+  'franz-go': 'franz-go 1.22.6',
   java: `Apache Kafka's Java clients ${KAFKA_VERSION}`,
   kafkajs: 'kafkajs 2.2.4',
   platformatic: '@platformatic/kafka 1.35.0',

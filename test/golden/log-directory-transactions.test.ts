@@ -70,7 +70,7 @@ function filesIn(directory: string): Record<string, string> {
 /** Reads as a consumer does: fetches at most `maxBytes` and filters the records by the returned aborted transactions. */
 function readCommitted(log: Log, maxBytes: number): [number, string][] {
   const records: [number, string][] = [];
-  for (let offset = 0; offset < log.lastStableOffset; ) {
+  for (let offset = 0; offset < log.lastStableOffset;) {
     const upTo = log.lastStableOffset;
     const outcome = log.reader.read(offset, { maxBytes, minOneBatch: true, upTo, collectAborted: true });
     assert.ok(outcome.ok && outcome.region !== undefined && outcome.aborted !== undefined);
@@ -136,7 +136,7 @@ test('the log writes the same files as Apache Kafka for the same batches with tr
     const log = createLog({ ...partition, directory, topicId }, dependencies);
     const logs = Object.entries(golden.files).filter(([name]) => name.endsWith('.log'));
     const batches = Buffer.concat(logs.map(([, hex]) => Buffer.from(hex, 'hex')));
-    for (let at = 0; at < batches.length; ) {
+    for (let at = 0; at < batches.length;) {
       const size = batches.readInt32BE(at + 8) + 12;
       assert.ok(log.appender.appendAsFollower(batches.subarray(at, at + size)).ok);
       at += size;

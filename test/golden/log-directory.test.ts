@@ -53,7 +53,7 @@ function contentOf(log: Log): Buffer {
 
 /** Appends each batch on its own, as Kafka's log did. */
 function appendAll(log: Log): void {
-  for (let at = 0; at < batches.length; ) {
+  for (let at = 0; at < batches.length;) {
     const size = batches.readInt32BE(at + 8) + 12;
     assert.ok(log.appender.appendAsFollower(batches.subarray(at, at + size)).ok);
     at += size;

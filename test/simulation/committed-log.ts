@@ -117,7 +117,7 @@ export function batchesBetween(
   visit: (bytes: Buffer, at: number) => void = () => undefined,
 ): CommittedBatch[] {
   const found: CommittedBatch[] = [];
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     const outcome = log.reader.read(offset, { maxBytes: READ_BYTES, minOneBatch: true, upTo: to });
     if (!outcome.ok || outcome.region === undefined) break;
     const { region } = outcome;
@@ -125,7 +125,7 @@ export function batchesBetween(
     region.file.readSync(bytes, region.position);
     region.release();
     const before = offset;
-    for (let at = 0; at + batch.LOG_OVERHEAD <= bytes.length && at + batch.batchBytes(bytes, at) <= bytes.length; ) {
+    for (let at = 0; at + batch.LOG_OVERHEAD <= bytes.length && at + batch.batchBytes(bytes, at) <= bytes.length;) {
       const each = describeBatch(bytes, at);
       offset = each.last + 1;
       if (each.last >= from && each.base < to) {

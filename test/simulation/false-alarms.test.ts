@@ -106,7 +106,7 @@ describe('if controllers get a different metadata.log.dir during a migration fro
     const run = await startMigrating(context);
     run.workload.produce();
     const earlier = [await elected(run)];
-    for (let isUsedAgain = false; !isUsedAgain; ) {
+    for (let isUsedAgain = false; !isUsedAgain;) {
       assert.ok(earlier.length < MAX_ELECTIONS, 'no epoch gets another leader');
       await restartWith(run, { 'metadata.log.dir': `/other${earlier.length}` });
       const now = await elected(run);

@@ -325,7 +325,7 @@ function readLogState(log: Log): LogState {
 /** Returns every batch from the start offset to the end. Fails if one is invalid. */
 export function readBatches(log: Log, maxBytes: number): ModelBatch[] {
   const batches: ModelBatch[] = [];
-  for (let offset = log.startOffset; offset < log.endOffset; ) {
+  for (let offset = log.startOffset; offset < log.endOffset;) {
     const outcome = log.reader.read(offset, { maxBytes, minOneBatch: true, upTo: log.endOffset });
     assert.ok(outcome.ok, `a read at ${offset} succeeds: ${outcome.ok ? '' : outcome.message}`);
     assert.ok(outcome.region !== undefined, `nothing to read at ${offset}, although the log ends at ${log.endOffset}`);
@@ -333,7 +333,7 @@ export function readBatches(log: Log, maxBytes: number): ModelBatch[] {
     assert.equal(outcome.region.file.readSync(bytes, outcome.region.position), bytes.length);
     outcome.region.release();
     const before = offset;
-    for (let at = 0; at + batch.LOG_OVERHEAD <= bytes.length && at + batch.batchBytes(bytes, at) <= bytes.length; ) {
+    for (let at = 0; at + batch.LOG_OVERHEAD <= bytes.length && at + batch.batchBytes(bytes, at) <= bytes.length;) {
       const one = bytes.subarray(at, at + batch.batchBytes(bytes, at));
       batches.push(modelBatchOf(one));
       offset = batch.lastOffset(one, 0) + 1;

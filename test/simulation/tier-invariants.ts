@@ -77,7 +77,7 @@ export class TierInvariants {
   onCommit(partition: Partition, bytes: Buffer, at: number): void {
     this.history.onCommit(partition, bytes, at);
     if (partition.topic !== REMOTE_LOG_METADATA_TOPIC || batch.isControl(batch.attributes(bytes, at))) return;
-    for (const cursor = openRecords(bytes, at); cursor.next(); ) this.#apply(viewRecord(cursor).value!);
+    for (const cursor = openRecords(bytes, at); cursor.next();) this.#apply(viewRecord(cursor).value!);
   }
 
   #apply(value: Uint8Array): void {

@@ -85,7 +85,7 @@ export class TierWorkload {
 
   /** Fetches and searches at random old offsets until `readAll`. */
   async readContinuously(): Promise<void> {
-    for (this.#isReading = true; this.#isReading; ) {
+    for (this.#isReading = true; this.#isReading;) {
       const tiered = this.leaders().filter(({ log }) => log.localStartOffset > log.startOffset);
       const leader = oneOf(tiered, this.#random);
       if (leader !== undefined) {
@@ -148,7 +148,7 @@ export class TierWorkload {
     const committed = this.#run.invariants.committedBatchesOf(topicId, partition);
     const served: BatchSummary[] = [];
     let next = fetchOffset;
-    for (let at = 0; at + batch.LOG_OVERHEAD <= bytes.length && at + batch.batchBytes(bytes, at) <= bytes.length; ) {
+    for (let at = 0; at + batch.LOG_OVERHEAD <= bytes.length && at + batch.batchBytes(bytes, at) <= bytes.length;) {
       const end = at + batch.batchBytes(bytes, at);
       const { base, last, epoch, crc } = describeBatch(bytes, at);
       if (crc32c(bytes, at + batch.CRC_START, end) >>> 0 !== crc || batch.magic(bytes, at) !== batch.MAGIC_V2)

@@ -14,8 +14,7 @@ export interface CoordinatorMetadata {
 
 /** Where to look up an offset: at an end of the log, or at a time. */
 type OffsetTarget =
-  | { fromBeginning: boolean; fromTimestamp?: never }
-  | { fromTimestamp: number; fromBeginning?: never };
+  { fromBeginning: boolean; fromTimestamp?: never } | { fromTimestamp: number; fromBeginning?: never };
 
 export type Cluster = {
   /** The IDs of the known brokers. As in KafkaJS, they are strings at runtime despite the declared type. */

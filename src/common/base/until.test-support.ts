@@ -55,7 +55,7 @@ export async function poll<T>(
   accepts: (value: T) => boolean,
   { timeoutMs = TIMEOUT_MS, pauseMs }: WaitOptions = {},
 ): Promise<T> {
-  for (let waitedMs = 0; ; ) {
+  for (let waitedMs = 0; ;) {
     const value = await read();
     if (accepts(value) || waitedMs >= timeoutMs) return value;
     const nextMs = pauseMs ?? Math.min(MAX_INTERVAL_MS, Math.max(1, Math.floor(waitedMs / 10)));

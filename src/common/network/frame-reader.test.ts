@@ -25,7 +25,7 @@ test('frames in chunks of any size are read completely and in order, and their b
         const { reader: frames, budget } = reader();
         const stream = Buffer.concat(bodies.map((body) => framed(body)));
         const got: Buffer[] = [];
-        for (let at = 0; at < stream.length; ) {
+        for (let at = 0; at < stream.length;) {
           const end = Math.min(stream.length, at + cuts.next().value);
           frames.push(Buffer.from(stream.subarray(at, end)));
           at = end;
@@ -60,7 +60,7 @@ test('frames stay intact with direct reads into the frame buffer, and when the s
         const stream = Buffer.concat(bodies.map((body) => framed(body)));
         const shared = Buffer.alloc(9000);
         const got: string[] = [];
-        for (let at = 0; at < stream.length; ) {
+        for (let at = 0; at < stream.length;) {
           const { bytes, inPlace } = reads.next().value;
           const target = (inPlace ? frames.readInto() : undefined) ?? shared;
           const count = stream.copy(target, 0, at, Math.min(stream.length, at + bytes));

@@ -84,7 +84,7 @@ export class RawClient {
   frames(): Buffer[] {
     const all = this.bytes();
     const frames: Buffer[] = [];
-    for (let at = 0; at + 4 <= all.length && at + 4 + all.readInt32BE(at) <= all.length; ) {
+    for (let at = 0; at + 4 <= all.length && at + 4 + all.readInt32BE(at) <= all.length;) {
       frames.push(all.subarray(at + 4, at + 4 + all.readInt32BE(at)));
       at += 4 + all.readInt32BE(at);
     }

@@ -15,8 +15,7 @@ const MAX_VARINT_BYTES = 5;
 const FIRST_MESSAGE: readonly number[] = [0];
 
 export type SchemaId =
-  | { readonly id: number; readonly guid?: undefined }
-  | { readonly guid: string; readonly id?: undefined };
+  { readonly id: number; readonly guid?: undefined } | { readonly guid: string; readonly id?: undefined };
 
 export interface Frame {
   readonly schemaId: SchemaId;

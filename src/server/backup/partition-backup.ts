@@ -211,7 +211,7 @@ export class PartitionBackup {
     // After an election, the log may hold different records at the backed-up offsets, even if it has not grown.
     let isChecked = last === undefined || (last.leaderEpoch === this.#leaderEpoch && last.endOffset <= this.#endOffset);
     const maxBytes = Math.min(FETCH_BYTES, this.#fileBytes);
-    for (let restarts = 0; !isChecked || this.#position < this.#endOffset; ) {
+    for (let restarts = 0; !isChecked || this.#position < this.#endOffset;) {
       const { remainingOffsets, copiedBytes } = this;
       const response = await this.#fetch(
         { fetchOffset: this.#position, lastEpoch: this.#last?.leaderEpoch, maxBytes },

@@ -7,7 +7,7 @@ import { nextMoves } from './next-moves.ts';
 import { planSteps } from './plan.ts';
 
 function planMoves(...input: Parameters<typeof planSteps>) {
-  for (const steps = planSteps(...input); ; ) {
+  for (const steps = planSteps(...input); ;) {
     const step = steps.next();
     if (step.done) return step.value;
   }

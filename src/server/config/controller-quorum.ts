@@ -25,8 +25,7 @@ export type ControllerChoice =
 
 /** An error is one line that begins with the option. */
 export type ControllerResult =
-  | { readonly ok: true; readonly choice: ControllerChoice }
-  | { readonly ok: false; readonly error: string };
+  { readonly ok: true; readonly choice: ControllerChoice } | { readonly ok: false; readonly error: string };
 
 const VOTER = /^(\d+)@(.+)$/;
 const ADDRESS = /^\[?([^\]/@]+)\]?:(\d{1,5})$/;

@@ -36,8 +36,7 @@ export interface Endpoint {
 
 /** An error is one line that begins with the option. */
 export type ListenersResult =
-  | { readonly ok: true; readonly endpoints: readonly Endpoint[] }
-  | { readonly ok: false; readonly error: string };
+  { readonly ok: true; readonly endpoints: readonly Endpoint[] } | { readonly ok: false; readonly error: string };
 
 const LISTENER = /^([^:/]+):\/\/\[?([0-9a-zA-Z\-%._:]*)\]?:(\d{1,5})$/;
 

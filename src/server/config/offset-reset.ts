@@ -1,8 +1,7 @@
 /** The values of `share.auto.offset.reset`. */
 
 export type OffsetReset =
-  | { readonly kind: 'latest' | 'earliest' }
-  | { readonly kind: 'by_duration'; readonly durationMs: number };
+  { readonly kind: 'latest' | 'earliest' } | { readonly kind: 'by_duration'; readonly durationMs: number };
 
 const BY_DURATION = /^by_duration:P(?=.)(?:(\d+)D)?(?:T(?=.)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d{1,9})?)S)?)?$/;
 

@@ -178,8 +178,7 @@ const BOUNDS: Partial<Record<OptionType, { readonly min: bigint; readonly max: b
 
 /** The parsed value, or a description of what is allowed. */
 export type Parsed =
-  | { readonly ok: true; readonly value: OptionValue }
-  | { readonly ok: false; readonly allowed: string };
+  { readonly ok: true; readonly value: OptionValue } | { readonly ok: false; readonly allowed: string };
 
 /** Parses and checks a value. Numbers beyond the safe integers become the nearest double. */
 export function parseValue(option: Option, raw: string): Parsed {

@@ -108,10 +108,7 @@ export const MAX_LISTED_UPLOADS = 10_000;
  * - OBJECT_STORE_MISCONFIGURED: the failure persists until an operator applies the remedy.
  */
 export type ObjectStoreErrorCode =
-  | 'OBJECT_DAMAGED'
-  | 'OBJECT_NOT_FOUND'
-  | 'OBJECT_STORE_MISCONFIGURED'
-  | 'OBJECT_STORE_UNAVAILABLE';
+  'OBJECT_DAMAGED' | 'OBJECT_NOT_FOUND' | 'OBJECT_STORE_MISCONFIGURED' | 'OBJECT_STORE_UNAVAILABLE';
 
 export function isObjectNotFound(error: unknown): boolean {
   return error instanceof SluiceError && error.code === 'OBJECT_NOT_FOUND';

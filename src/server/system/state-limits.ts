@@ -210,7 +210,7 @@ export class StateLimit {
     let workMs = 0;
     const countSlice = (): void => {
       const startMs = this.#clock.monotonicMs();
-      for (let sliceBytes = 0; sliceBytes < SLICE_BYTES; ) {
+      for (let sliceBytes = 0; sliceBytes < SLICE_BYTES;) {
         const { done, value } = parts.next();
         if (done === true) {
           this.#usedBytes += totalBytes - bytesBefore;

@@ -106,7 +106,7 @@ export class Progress {
 
   /** Waits until nothing has happened for `quietMs`, but at most `maxMs`. */
   async untilQuiet(quietMs: () => number, maxMs: number): Promise<void> {
-    for (let waitedMs = 0, idleMs = 0; idleMs < quietMs() && waitedMs < maxMs && !this.#recoveries.hasEnded; ) {
+    for (let waitedMs = 0, idleMs = 0; idleMs < quietMs() && waitedMs < maxMs && !this.#recoveries.hasEnded;) {
       const [events, startedMs] = [this.#events, systemClock.monotonicMs()];
       await sleep(systemClock, STEP_MS);
       const stepMs = Math.min(MAX_STEP_MS, systemClock.monotonicMs() - startedMs);

@@ -66,7 +66,7 @@ async function fetchAll(cluster: Cluster, topic: string, broker: number) {
   };
   const [{ offset: leaderEnd }] = await new Admin(cluster).listOffsets([{ topic, partition: 0, at: 'latest' }]);
   const batches: Buffer[] = [];
-  for (let offset = (await fetchAt(Number(leaderEnd))).logStartOffset; ; ) {
+  for (let offset = (await fetchAt(Number(leaderEnd))).logStartOffset; ;) {
     const { records, highWatermark } = await fetchAt(offset);
     assert.ok(highWatermark >= leaderEnd, `broker ${broker} is behind in ${topic}`);
     for (let at = 0; at < records?.length; at += batch.batchBytes(records, at)) {

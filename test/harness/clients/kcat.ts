@@ -224,7 +224,7 @@ async function consume(operation: Extract<Operation, { op: 'consume' }>, run: Ru
 
 function parseRecords(bytes: Buffer): ConsumedRecord[] {
   const records: ConsumedRecord[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const lineEnd = bytes.indexOf('\n', at);
     const [partition, offset, timestamp, keyBytes, valueBytes] = bytes
       .toString('latin1', at, lineEnd)

@@ -134,7 +134,7 @@ const PROPAGATION_TIMEOUT_MS = 60_000;
 
 /** Apache Kafka responds to CreateTopics before its metadata cache contains the topic. */
 async function describeWhenReady(client: Client, names: readonly string[]): Promise<OperationValues['describeTopics']> {
-  for (const deadline = performance.now() + PROPAGATION_TIMEOUT_MS; ; ) {
+  for (const deadline = performance.now() + PROPAGATION_TIMEOUT_MS; ;) {
     const described = await runOne(client, { op: 'describeTopics', names });
     const isReady = names.every(
       (name) => described[name]?.error === undefined && !described[name]?.leaders?.includes(-1),

@@ -1,12 +1,7 @@
 /** Compares two normalised responses and returns all differences. */
 
 export type Comparable =
-  | string
-  | number
-  | boolean
-  | null
-  | readonly Comparable[]
-  | { readonly [name: string]: Comparable };
+  string | number | boolean | null | readonly Comparable[] | { readonly [name: string]: Comparable };
 
 export interface Difference {
   /** The path of the field, for example `topics[0].partitions[1].errorCode` or `configs[retention.ms].value`. */

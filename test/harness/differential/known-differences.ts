@@ -10,13 +10,7 @@ export interface FoundDifference extends Difference {
 }
 
 export type Area =
-  | 'All APIs'
-  | 'Topics'
-  | 'Configs'
-  | 'Produce'
-  | 'Fetch and ListOffsets'
-  | 'Share groups'
-  | 'Transactions';
+  'All APIs' | 'Topics' | 'Configs' | 'Produce' | 'Fetch and ListOffsets' | 'Share groups' | 'Transactions';
 
 export interface KnownDifference {
   /** The section of docs/internals/responses.md. */

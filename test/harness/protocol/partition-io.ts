@@ -69,7 +69,7 @@ export async function fetchFrom(
 /** The values of all complete batches. The last batch of a fetch response can be cut off. */
 export function valuesIn(records: Buffer): string[] {
   const values: string[] = [];
-  for (let at = 0; at + batch.LOG_OVERHEAD <= records.length; ) {
+  for (let at = 0; at + batch.LOG_OVERHEAD <= records.length;) {
     const size = batch.batchBytes(records, at);
     if (at + size > records.length) break;
     for (const { value } of readRecords(records, at)) values.push(value === null ? '' : value.toString());

@@ -28,7 +28,7 @@ export async function readKeys(connection: TestConnection, target: Target, range
   const { isolation, from = 0, to = Number.POSITIVE_INFINITY } = range;
   const isolationLevel = isolation === 'read_committed' ? 1 : 0;
   const found: ReadRecord[] = [];
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     const response = await fetchFrom(connection, target, offset, { isolationLevel, maxBytes: FETCH_BYTES });
     const { errorCode, highWatermark, lastStableOffset, records, abortedTransactions } = response as typeof response &
       FetchedTransactions;

@@ -7,12 +7,12 @@ import { runSuccessfully } from './program.ts';
 import { type Available, absent, buildOnce, CONFLUENT_KAFKA_VERSION, digestOf } from './toolchain.ts';
 
 export const PYTHON_REQUIREMENTS: readonly string[] = [
-  'pytest-xdist==3.8.0',
+  'pytest-xdist==3.9.0',
   `confluent-kafka==${CONFLUENT_KAFKA_VERSION}`,
   'pytest-asyncio==1.5.0',
   'pytest-socket==0.8.1',
-  'aiokafka==0.14.0',
-  'faststream==0.7.8',
+  'aiokafka==0.15.0',
+  'faststream==0.7.9',
   'asyncpg==0.32.0',
   'twine==7.0.0',
 ];
@@ -21,8 +21,8 @@ type JavaExample = 'java' | 'spring-boot' | 'wallet-spring-boot';
 const EXAMPLES = join(projectRoot, 'examples');
 /** The tests build and install it. */
 const SLUICE_DEPENDENCY = /<dependency>\s*<groupId>local\.sluice<.*?<\/dependency>/s;
-const SPRING_BOOT_VERSION = '4.0.1';
-const SPRING_BOOT_3_VERSION = '3.5.6';
+const SPRING_BOOT_VERSION = '4.2.0';
+const SPRING_BOOT_3_VERSION = '3.5.16';
 const DOWNLOAD_TIMEOUT_MS = 300_000;
 
 /** A directory with the wheels of `PYTHON_REQUIREMENTS`, and of the pytest that the plugin's types are checked with. */

@@ -12,10 +12,9 @@ import { runSuccessfully } from './program.ts';
 
 /** Something that is available, or the reason why it is not. */
 export type Available<T> =
-  | { readonly value: T; readonly reason?: undefined }
-  | { readonly value?: undefined; readonly reason: string };
+  { readonly value: T; readonly reason?: undefined } | { readonly value?: undefined; readonly reason: string };
 
-export const CONFLUENT_KAFKA_VERSION = '2.16.1';
+export const CONFLUENT_KAFKA_VERSION = '2.16.2';
 const BUILD_TIMEOUT_MS = 300_000;
 const JAR = 'classes.jar';
 

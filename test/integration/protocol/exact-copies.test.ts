@@ -93,7 +93,7 @@ test('dead letters from a share group carry the exact timestamps, and redrive fi
   await node.admin.alterConfigs([{ type: 'group', name: topic, set }]);
   await using client = new Client({ brokers: node.address });
   await using consumer = client.shareConsumer({ groupId: topic, topics: [topic], maxWaitMs: 20 });
-  for (let count = 0; count < TIMESTAMPS.length; )
+  for (let count = 0; count < TIMESTAMPS.length;)
     count += (await Promise.all((await consumer.receive()).map((record) => record.reject()))).length;
   await eventually(async () => {
     const headers = await node.sluice('consume dlq.wide -o :end --format %h\\n');

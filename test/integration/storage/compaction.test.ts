@@ -33,11 +33,11 @@ interface Entry {
 /** Every record from `from` on, following offsets as a consumer does. */
 async function consume(connection: TestConnection, topic: string, from = 0): Promise<Entry[]> {
   const entries: Entry[] = [];
-  for (let offset = from; ; ) {
+  for (let offset = from; ;) {
     const { errorCode, highWatermark, records } = await fetchFrom(connection, { topic }, offset);
     assert.equal(errorCode, 0);
     if (offset >= highWatermark || records.length === 0) return entries;
-    for (let at = 0; at + LOG_OVERHEAD <= records.length && at + batchBytes(records, at) <= records.length; ) {
+    for (let at = 0; at + LOG_OVERHEAD <= records.length && at + batchBytes(records, at) <= records.length;) {
       for (const record of readRecords(records, at)) {
         if (record.offset < offset) continue;
         entries.push({ offset: record.offset, key: String(record.key), value: record.value?.toString().slice(0, 12) });

@@ -99,7 +99,7 @@ async function startBrokerOn(context: TestContext, dataDirectory: string) {
 /** Reads to the end, continuing after the last offset of each response as a consumer does. */
 async function consume(connection: TestConnection, from: number): Promise<string[]> {
   const values: string[] = [];
-  for (let offset = from; offset < RECORDS; ) {
+  for (let offset = from; offset < RECORDS;) {
     const { errorCode, records } = await fetchFrom(connection, { topic: TOPIC }, offset);
     assert.equal(errorCode, 0, `fetch from ${offset}`);
     values.push(...valuesIn(records).slice(Math.max(0, offset - Number(records.readBigInt64BE(0)))));

@@ -52,8 +52,7 @@ class ThreeBrokers {
   async produce(id: number, value: string): Promise<void> {
     const connection = this.#nodes.node(id).connect();
     // The controller's response can arrive before the broker knows that it leads the partition.
-    for (let code = -1; code !== 0; )
-      code = (await produceTo(connection, { topic: TOPIC }, batchOf([value]))).errorCode;
+    for (let code = -1; code !== 0;) code = (await produceTo(connection, { topic: TOPIC }, batchOf([value]))).errorCode;
     connection.close();
   }
 

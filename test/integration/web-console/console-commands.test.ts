@@ -25,7 +25,7 @@ function parsed(commands: readonly string[]): Run[] {
     '\0',
   );
   const runs: Run[] = [];
-  for (let at = 0; at + 1 < texts.length; ) {
+  for (let at = 0; at + 1 < texts.length;) {
     const count = Number(texts[at]);
     runs.push({ args: texts.slice(at + 1, at + 1 + count), input: texts[at + 1 + count]! });
     at += count + 2;

@@ -104,7 +104,7 @@ describe("the console's records API", () => {
     const jobs = context.mock.method(UserSchemas.prototype, 'run');
     for (const from of ['oldest', 'newest']) {
       const numbers: number[] = [];
-      for (let next: string | null = from; next !== null; ) {
+      for (let next: string | null = from; next !== null;) {
         const page = await browse({ from: next, limit: '13', filter: 'value.rest == 0' }, 'trickle');
         assert.ok(page.records.length <= 13);
         numbers.push(...page.records.map(numberOf));
@@ -121,7 +121,7 @@ describe("the console's records API", () => {
   for (const from of ['oldest', 'newest']) {
     it(`returns all records in pages from the ${from}, in the order of their timestamps`, async () => {
       const numbers: number[] = [];
-      for (let next: string | null = from; next !== null; ) {
+      for (let next: string | null = from; next !== null;) {
         const page: Awaited<ReturnType<typeof browse>> = await browse({ from: next, limit: '37' });
         numbers.push(...page.records.map(numberOf));
         next = page.next;
@@ -145,7 +145,7 @@ describe("the console's records API", () => {
       assert.ok(progress?.type === 'progress' && progress.scannedBytes > 0);
       assert.deepEqual([progress.scannedRecords, progress.totalRecords], [RECORDS, RECORDS]);
       const pages: number[] = [];
-      for (let at: string | null = from; at !== null; ) {
+      for (let at: string | null = from; at !== null;) {
         const page: Awaited<ReturnType<typeof browse>> = await browse({ ...query, from: at, limit: '3' });
         pages.push(...page.records.map(numberOf));
         at = page.next;

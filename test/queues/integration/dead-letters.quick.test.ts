@@ -99,7 +99,7 @@ async function openQueue(
     async fail(values: readonly (string | Buffer)[]): Promise<void> {
       const headers = { trace: 't', '__dlq.errors.topic': 'forged' };
       await producer.sendAll(values.map((value) => ({ topic: name, key: 'key', value, headers })));
-      for (let count = 0; count < values.length; ) {
+      for (let count = 0; count < values.length;) {
         const records = await consumer.receive();
         await Promise.all(records.map((record) => record.reject({ reason: 'no such address' })));
         count += records.length;

@@ -21,7 +21,7 @@ import { cacheDirectory, clientsDirectory } from '../../harness/system/paths.ts'
 import { runSuccessfully } from '../../harness/system/program.ts';
 import { type Available, absent, buildOnce, findCommand, requireToolchain } from '../../harness/system/toolchain.ts';
 
-const PACKAGES = ['grpcio-tools==1.86.0', 'googleapis-common-protos==1.76.0'];
+const PACKAGES = ['grpcio-tools==1.86.1', 'googleapis-common-protos==1.76.1'];
 const RANDOM_SCHEMAS = 150;
 
 interface Answer {

@@ -122,7 +122,7 @@ describe('schemas in the console', () => {
     const producer = client.producer({ lingerMs: 50 });
     await Promise.all(Array.from({ length: 1200 }, (_, n) => producer.send({ topic: 'many', value: `{"n":${n}}` })));
     const found: number[] = [];
-    for (let from: string | null = 'oldest'; from !== null; ) {
+    for (let from: string | null = 'oldest'; from !== null;) {
       for (const event of await events(page, 'many', { from, filter: 'value.n % 2 == 1', limit: '280' })) {
         if (event.type === 'record') found.push(Number(event.record.offset));
         else if (event.type === 'end') from = event.next;

@@ -78,7 +78,7 @@ function balanceEqual(
   let at = 0;
   const fillUpTo = (limit: number, most: number): void => {
     let below = sorted.filter((memberId) => assignment.get(memberId)!.length < limit);
-    for (let count = 0; below.length > 0 && at < free.length && count < most; ) {
+    for (let count = 0; below.length > 0 && at < free.length && count < most;) {
       for (const memberId of below) {
         if (at >= free.length || count >= most) break;
         assignment.get(memberId)!.push(free[at++]!);

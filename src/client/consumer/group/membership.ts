@@ -66,14 +66,7 @@ export interface GroupMembership {
  */
 export type MemberState = 'inactive' | 'preparing' | 'joining' | 'syncing' | 'reconciling' | 'stable' | 'closed';
 export type MemberEvent =
-  | 'start'
-  | 'prepared'
-  | 'joined'
-  | 'assigned'
-  | 'reconciled'
-  | 'rejoin'
-  | 'suspended'
-  | 'closed';
+  'start' | 'prepared' | 'joined' | 'assigned' | 'reconciled' | 'rejoin' | 'suspended' | 'closed';
 
 /** Undefined if the event cannot happen in this state. */
 const NEXT: Readonly<Record<MemberState, Readonly<Record<MemberEvent, MemberState | undefined>>>> = {

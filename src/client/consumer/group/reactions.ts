@@ -13,14 +13,7 @@ import { isFinalCode } from '../../cluster/retry-policy.ts';
  * - `fatal`: report the error, because a retry cannot succeed
  */
 export type Reaction =
-  | 'none'
-  | 'retry'
-  | 'findCoordinator'
-  | 'rejoin'
-  | 'useMemberId'
-  | 'fenced'
-  | 'unknownMember'
-  | 'fatal';
+  'none' | 'retry' | 'findCoordinator' | 'rejoin' | 'useMemberId' | 'fenced' | 'unknownMember' | 'fatal';
 
 type Reactions = ReadonlyMap<number, Reaction>;
 

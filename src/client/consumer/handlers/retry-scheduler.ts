@@ -69,7 +69,7 @@ export class RetryScheduler {
     this.#sleepers.add(sleeper);
     try {
       // Even a backoff of 0 lets timers and I/O run.
-      for (let leftMs = retryAtMs - this.#clock.monotonicMs(); mayRetry(); ) {
+      for (let leftMs = retryAtMs - this.#clock.monotonicMs(); mayRetry();) {
         await sleeper.sleep(this.#clock, Math.max(0, Math.min(Math.ceil(leftMs), MAX_SLEEP_MS)));
         leftMs = retryAtMs - this.#clock.monotonicMs();
         if (leftMs <= 0 && isTransient && this.#isOutage()) leftMs = this.#claimProbe(sleeper);

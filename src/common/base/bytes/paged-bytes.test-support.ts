@@ -28,7 +28,7 @@ export class PagedBytes {
   /** `bytes` must not change afterwards. */
   write(bytes: Buffer, at: number): void {
     this.#length = Math.max(this.#length, at + bytes.length);
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const index = Math.floor((at + from) / PAGE_BYTES);
       const inPage = (at + from) % PAGE_BYTES;
       const part = bytes.subarray(from, from + PAGE_BYTES - inPage);
@@ -63,7 +63,7 @@ export class PagedBytes {
   /** Reads into `target`, starting at position `at`. Returns the number of bytes read. */
   read(target: Uint8Array, at: number): number {
     const count = Math.max(0, Math.min(target.length, this.#length - at));
-    for (let to = 0; to < count; ) {
+    for (let to = 0; to < count;) {
       const inPage = (at + to) % PAGE_BYTES;
       const wanted = Math.min(count - to, PAGE_BYTES - inPage);
       const stored = this.#pages[Math.floor((at + to) / PAGE_BYTES)]?.bytes.subarray(inPage, inPage + wanted);

@@ -117,7 +117,7 @@ export function countDroppedLine(error: unknown): void {
 /** Writes synchronously, so that a crash loses no line, and waits for a slow reader. Throws system errors. */
 function writeFully(line: string): void {
   const bytes = Buffer.from(isMidLine ? `\n${line}` : line);
-  for (let written = 0; written < bytes.length; ) {
+  for (let written = 0; written < bytes.length;) {
     try {
       written += writeSync(STANDARD_ERROR, bytes, written);
       isMidLine = bytes[written - 1] !== NEWLINE;

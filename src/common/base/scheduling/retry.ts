@@ -24,7 +24,7 @@ export async function retry<Result>(
 ): Promise<Result> {
   const { clock, random, backoff, signals = [], maxAttempts = Infinity, timeoutMs = Infinity } = rules;
   const deadlineMs = clock.monotonicMs() + timeoutMs;
-  for (let failures = 0; ; ) {
+  for (let failures = 0; ;) {
     for (const signal of signals) if (signal?.aborted) throw rules.abortError?.(signal) ?? signal.reason;
     try {
       return await attempt(failures);

@@ -7,8 +7,7 @@ const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, seconds: 1000, minut
 
 /** The value to send, or the reason the input is invalid. */
 export type TypedValue =
-  | { readonly value: string; readonly fault?: undefined }
-  | { readonly value?: undefined; readonly fault: string };
+  { readonly value: string; readonly fault?: undefined } | { readonly value?: undefined; readonly fault: string };
 
 /** Converts a duration or size such as `3d` or `1GiB` to the unit of the config. Plain numbers and other configs stay as they are. */
 export function typedValue(name: string, text: string): TypedValue {

@@ -24,7 +24,7 @@ export function findSequences(plain: Buffer, onSequence: OnSequence): void {
   const positions = new Int32Array(1 << HASH_BITS);
   const matchLimit = plain.length - LAST_LITERAL_BYTES;
   let literalAt = 0;
-  for (let at = 1; at < plain.length - LAST_MATCH_MARGIN; ) {
+  for (let at = 1; at < plain.length - LAST_MATCH_MARGIN;) {
     const word = plain.readInt32LE(at);
     const slot = Math.imul(word, 0x9e3779b1) >>> (32 - HASH_BITS);
     const earlier = positions[slot]!;

@@ -200,7 +200,7 @@ function isForExtensions(message: Message, number: number): boolean {
   const ranges = sortedExtensionRanges.get(message) ?? message.extensionRanges.toSorted((a, b) => a.from - b.from);
   sortedExtensionRanges.set(message, ranges);
   let low = 0;
-  for (let high = ranges.length; low < high; ) {
+  for (let high = ranges.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (ranges[middle]!.to < number) low = middle + 1;
     else high = middle;

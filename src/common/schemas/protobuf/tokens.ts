@@ -110,7 +110,7 @@ export class Tokens {
   }
 
   #afterSpace(from: number): number {
-    for (let position = from; ; ) {
+    for (let position = from; ;) {
       const space = this.#match(SPACE, position);
       if (space !== undefined) {
         position += space.length;

@@ -33,7 +33,7 @@ const MAX_DEPTH = 32;
  */
 export function taggedValues(bytes: Buffer): TaggedValue[] {
   const values: TaggedValue[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const { start, end, next } = boundsAt(bytes, at, 0);
     values.push({ tag: bytes[at]!, content: bytes.subarray(start, end) });
     at = next;

@@ -19,7 +19,7 @@ const RULE = /\s*(?:(DEFAULT)|(RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?
 /** Returns the rules, or a message that names the invalid one. */
 export function parseMappingRules(text: string): readonly Rule[] | string {
   const rules: Rule[] = [];
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     RULE.lastIndex = at;
     const match = RULE.exec(text);
     if (match === null) return `${text.slice(at).trim()} is not a rule`;

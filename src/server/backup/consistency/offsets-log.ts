@@ -53,7 +53,7 @@ export async function readOffsetsCommits(
     const name = nameOf(partition);
     const log = { ...partition, endOffset: ends.get(name)!.offset };
     const [finder, open] = [new CommitFinder(), new Map<ProducerId, GroupOffset[]>()];
-    for (let fetchOffset = log.offset; fetchOffset < log.endOffset; ) {
+    for (let fetchOffset = log.offset; fetchOffset < log.endOffset;) {
       const response = await fetchBatches(job, log, { fetchOffset, maxBytes: FETCH_BYTES }).catch(
         recoverWith(undefined, 'TOPIC_AUTHORIZATION_FAILED'),
       );

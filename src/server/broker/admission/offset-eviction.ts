@@ -69,7 +69,7 @@ export class OffsetEviction implements Feature {
     const onFreed = (bytes: number): void => {
       excessBytes -= bytes;
     };
-    for (let next = 0; next < stale.length && excessBytes > 0; ) {
+    for (let next = 0; next < stale.length && excessBytes > 0;) {
       const writes: Promise<string[]>[] = [];
       do writes.push(this.#evictGroup(stale[next++]!.groupId, onFreed));
       while (next < stale.length && excessBytes > 0 && writes.length < MAX_WRITES && !budget.isSpent());

@@ -38,7 +38,7 @@ function add(cluster: ReplicationCluster, jobs: readonly Job[], header: BatchHea
 function delivered(cluster: ReplicationCluster) {
   const { log } = leaderOf(cluster);
   const found: { value: string; key: string; timestamp: number; headers: Record<string, string> }[] = [];
-  for (let from = log.startOffset; from < log.highWatermark; ) {
+  for (let from = log.startOffset; from < log.highWatermark;) {
     from = visitBatches(leaderOf(cluster), { from, upTo: log.highWatermark, skipsAborted: true }, (bytes, at) => {
       const skipped = passedOverIn(bytes, at);
       for (const { offset, key, value, timestamp, headers } of readRecords(bytes, at)) {

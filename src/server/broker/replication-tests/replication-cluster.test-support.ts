@@ -270,7 +270,7 @@ export class ReplicationCluster {
 
   /** Runs until nothing more can happen without a change of time. */
   async settle(): Promise<void> {
-    for (let quiet = 0; quiet < 3; ) {
+    for (let quiet = 0; quiet < 3;) {
       await new Promise(setImmediate);
       let busy = this.clock.endTurn();
       for (const [id, disk] of this.disks) {
@@ -539,7 +539,7 @@ export class TestChannel implements Channel {
 /** Returns the records with offsets from `from` up to, but not including, `to`. */
 export function recordsOf(log: Log, from = log.startOffset, to = log.endOffset) {
   const records: { offset: number; epoch: number; value: string }[] = [];
-  for (let next = from; next < to; ) {
+  for (let next = from; next < to;) {
     const read = log.reader.read(next, { maxBytes: 100_000, minOneBatch: true, upTo: to });
     assert.ok(read.ok, 'the log is readable');
     if (read.region === undefined) break;

@@ -142,7 +142,7 @@ export class SimulatedGroupBroker {
 
   /** Runs everything that can run without time passing. */
   async settle(): Promise<void> {
-    for (let idle = 0; idle < 3; ) {
+    for (let idle = 0; idle < 3;) {
       await new Promise((resolve) => setImmediate(resolve));
       idle = this.clock.endTurn() ? 0 : idle + 1;
     }

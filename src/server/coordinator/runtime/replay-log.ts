@@ -56,7 +56,7 @@ async function replayBatches(
     if (outcome.region === undefined) break;
     const chunk = await readPart(outcome.region);
     if (!options.shouldContinue()) return undefined;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const size = wholeBatchBytes(chunk, at);
       // The last batch of a chunk may be incomplete. The next chunk then starts with it.
       if (size === PARTIAL && at > 0) break;

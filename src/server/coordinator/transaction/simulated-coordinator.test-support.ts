@@ -131,7 +131,7 @@ export class SimulatedTransactionBroker {
   }
 
   async settle(): Promise<void> {
-    for (let idle = 0; idle < 3; ) {
+    for (let idle = 0; idle < 3;) {
       await new Promise((resolve) => setImmediate(resolve));
       idle = this.clock.endTurn() ? 0 : idle + 1;
     }

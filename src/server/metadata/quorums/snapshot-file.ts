@@ -175,7 +175,7 @@ function readBatches(bytes: Buffer): {
   let lastContainedMs: Timestamp | undefined;
   let footer = false;
   let quorumRecords = NO_CONTROL_RECORDS;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = wholeBatchBytes(bytes, at);
     if (size <= 0 || !matchesChecksum(bytes, at)) throw new CorruptRecords(`no valid batch at byte ${at}`);
     if (footer) throw new CorruptRecords('there are batches after the footer');

@@ -184,7 +184,7 @@ export class StreamFollower {
     const transactions = new TransactionFilter();
     const applied: MetadataRecord[] = [];
     let last: { readonly offset: Offset; readonly epoch: LeaderEpoch } | undefined;
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       const size = wholeBatchBytes(records, at);
       if (size <= 0 || !matchesChecksum(records, at)) throw corruptStream('a damaged batch');
       if (batch.baseOffset(records, at) !== (last?.offset ?? this.#image.offset) + 1) throw corruptStream('a gap');

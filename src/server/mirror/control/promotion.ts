@@ -244,7 +244,7 @@ export async function hasOnlyInternalWrites(
   to: Offset,
 ): Promise<boolean> {
   const read = readerOf({ cluster: job.source, signal: job.signal }, partition);
-  for (let next = from; next < to; ) {
+  for (let next = from; next < to;) {
     const offset = next;
     const bytes = await read(offset);
     for (let at = 0; at < bytes.length; at += batchBytes(bytes, at)) {

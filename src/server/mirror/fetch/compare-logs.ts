@@ -70,7 +70,7 @@ export async function compareLogs(
   let batches = 0;
   let lastMatch: Buffer | undefined;
   let next = from;
-  for (let bytes = 0; next < to && bytes < maxBytes; ) {
+  for (let bytes = 0; next < to && bytes < maxBytes;) {
     const ours = await local.seek(next);
     const theirs = ours && (await source.seek(next));
     if (ours === undefined || theirs === undefined) return { batches, next: to, lastMatch };

@@ -71,7 +71,7 @@ export class Verification {
       const { name } = topic;
       const count = Math.min(topic.partitions, source.get(name)!.partitions.length);
       let rest = name === start.topic ? start.rest : undefined;
-      for (let partition = name === start.topic ? start.partition : 0; partition < count; ) {
+      for (let partition = name === start.topic ? start.partition : 0; partition < count;) {
         found.push(await attempt(job, nameOf({ topic: name, partition }), () => this.#step(topic, partition, rest)));
         rest = this.#rest;
         if (rest === undefined) {

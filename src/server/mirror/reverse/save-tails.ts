@@ -104,7 +104,7 @@ async function createTailTopic(job: MirrorJob, topic: LocalTopic, name: string):
 }
 
 export async function* batchesBetween(read: ReadBatches, from: Offset, to: Offset): AsyncGenerator<Buffer> {
-  for (let next = from; next < to; ) {
+  for (let next = from; next < to;) {
     const batches = await read(next);
     // Fail here, or the rest of the range would be filled with empty batches and count as saved.
     if (batches.length === 0) {

@@ -26,8 +26,7 @@ export interface BackupOrder extends AutomaticOptions, Pick<BrokerConfig, 'given
 
 /** A request for the broker, or a notification that the store has a backup. */
 export type BackupQuestion =
-  | { readonly frame: Uint8Array }
-  | { readonly cutAt: Timestamp; readonly missing: readonly string[] | undefined };
+  { readonly frame: Uint8Array } | { readonly cutAt: Timestamp; readonly missing: readonly string[] | undefined };
 
 // The thread keeps normal priority, because commits wait for it while it takes the consistency point.
 serveJobs(async (order: BackupOrder, { signal, ask }) => {

@@ -8,12 +8,7 @@ import { textOf } from '../xml.ts';
 
 /** The IAM action that a request needs. */
 export type Action =
-  | 'AbortMultipartUpload'
-  | 'DeleteObject'
-  | 'GetObject'
-  | 'ListBucket'
-  | 'ListBucketMultipartUploads'
-  | 'PutObject';
+  'AbortMultipartUpload' | 'DeleteObject' | 'GetObject' | 'ListBucket' | 'ListBucketMultipartUploads' | 'PutObject';
 
 export interface FailedRequest {
   readonly action: Action;

@@ -24,9 +24,7 @@ export interface DeadLetterTarget {
 }
 
 export type TargetDecision =
-  | DeadLetterTarget
-  | { readonly kind: 'create' }
-  | { readonly kind: 'refused'; readonly problem: string };
+  DeadLetterTarget | { readonly kind: 'create' } | { readonly kind: 'refused'; readonly problem: string };
 
 export function findTarget(
   image: MetadataImage,

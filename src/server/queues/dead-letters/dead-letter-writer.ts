@@ -93,7 +93,7 @@ export class RetryingWriter implements DeadLetterWriter {
   async #run(): Promise<void> {
     const { clock, random, signal } = this.#dependencies;
     this.#isRunning = true;
-    for (let failures = 0; this.#waiting.length > 0 && !this.#isClosed; ) {
+    for (let failures = 0; this.#waiting.length > 0 && !this.#isClosed;) {
       const attempt = await this.#attempt();
       if (attempt === 'written') {
         failures = 0;

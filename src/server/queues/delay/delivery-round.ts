@@ -62,7 +62,7 @@ export class DeliveryRound {
       const { firstOffset, endOffset, firstDueMs, position } = stretches[at]!;
       if (firstDueMs > this.#nowMs) continue;
       const rest = new Stretch(position);
-      for (let from = firstOffset; from < endOffset; ) {
+      for (let from = firstOffset; from < endOffset;) {
         const warming = this.#dependencies.partition.reader.load(from, { collectAborted: true });
         if (warming !== undefined) await warming;
         from = this.#copyDue(from, endOffset, rest);

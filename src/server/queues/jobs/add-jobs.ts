@@ -151,7 +151,7 @@ function jobsIn(records: Buffer): SentJob[] | AppendRejected {
   }
   const jobs: SentJob[] = [];
   try {
-    for (const cursor = openRecords(records, 0); cursor.next(); ) {
+    for (const cursor = openRecords(records, 0); cursor.next();) {
       const { id, dueMs } = jobHeadersOf(cursor);
       jobs.push({ id, dueMs, timestamp: cursor.timestamp });
     }

@@ -33,7 +33,7 @@ export function indexBatch(table: Table, bytes: Buffer, at: number, budget: Infl
   if (batch.isControl(batch.attributes(bytes, at))) return;
   const areCopies = holdsCopies(bytes, at);
   try {
-    for (const cursor = budget.open(bytes, at); cursor.next(); ) {
+    for (const cursor = budget.open(bytes, at); cursor.next();) {
       const { offset } = cursor;
       if (offset < next || offset >= endOffset) continue;
       if (!areCopies || !passToOriginal(table, cursor)) addJob(table, offset, jobHeadersOf(cursor), keyHashOf(cursor));

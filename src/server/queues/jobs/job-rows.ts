@@ -120,7 +120,7 @@ export class JobRows {
 
   /** Finds the first row from `offset` on. */
   seekFrom(offset: Offset): boolean {
-    for (let from = offset; this.#locate(from); ) {
+    for (let from = offset; this.#locate(from);) {
       const page = this.#page!;
       for (; page.liveRows > 0 && this.#at < page.length; this.#at++) if (!page.isRemoved(this.#at)) return true;
       from = page.offsets[page.length - 1]! + 1;

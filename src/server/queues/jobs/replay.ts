@@ -18,8 +18,7 @@ import type { Table } from './table.ts';
 import { seedAt } from './tables.ts';
 
 type Step =
-  | { readonly offset: Offset; readonly stateRecord: JobStateRecord }
-  | { readonly times: readonly ScheduledTime[] };
+  { readonly offset: Offset; readonly stateRecord: JobStateRecord } | { readonly times: readonly ScheduledTime[] };
 
 interface Target extends Pick<LedgerParts, 'source' | 'state' | 'prepareRead'> {
   readonly writer: { snapshotOffset: Offset };
@@ -53,7 +52,7 @@ export class Replay {
       this.#isInSnapshot = true;
       state.all.clear();
     }
-    for (let from = Math.max(snapshotOffset, source.startOffset); from < endOffset; ) {
+    for (let from = Math.max(snapshotOffset, source.startOffset); from < endOffset;) {
       await ledger.prepareRead(from);
       from = visitBatches(source, { from, upTo: endOffset, skipsAborted: false }, this.#visit);
       if (this.#isInSnapshot) continue;
@@ -76,7 +75,7 @@ export class Replay {
     ) {
       const { localStartOffset } = source.log;
       let first = Math.max(upTo - step, upTo > localStartOffset ? localStartOffset : source.startOffset);
-      for (let from = first; from < upTo; ) {
+      for (let from = first; from < upTo;) {
         await this.#ledger.prepareRead(from);
         from = visitBatches(source, { from, upTo, skipsAborted: false }, (bytes, at) => {
           first = Math.min(first, batch.baseOffset(bytes, at));

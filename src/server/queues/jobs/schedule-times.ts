@@ -88,7 +88,7 @@ export function skipMissed(next: NextTime, dueMs: Timestamp, nowMs: Timestamp): 
 export function latestTime(next: NextTime, dueMs: Timestamp, oldMs: Timestamp): Timestamp {
   let latest = dueMs;
   // Invariant: there is no run between `high` and `oldMs`.
-  for (let high = oldMs; latest < high; ) {
+  for (let high = oldMs; latest < high;) {
     const middle = Math.floor((latest + high) / 2);
     const found = next(middle);
     if (found > middle && found <= oldMs) latest = found;

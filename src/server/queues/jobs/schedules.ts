@@ -339,7 +339,7 @@ function templateOf(sent: Buffer | null): Buffer {
 
 export function scheduledTimesIn(bytes: Buffer, at: number): ScheduledTime[] {
   const times: ScheduledTime[] = [];
-  for (const cursor = openRecords(bytes, at); cursor.next(); ) {
+  for (const cursor = openRecords(bytes, at); cursor.next();) {
     const { scheduled } = jobHeadersOf(cursor);
     if (scheduled !== undefined) times.push({ ...scheduled, offset: cursor.offset });
   }

@@ -148,7 +148,7 @@ export class Table implements JobTable {
   }
 
   *rows(from: Offset): Generator<JobRow> {
-    for (let next = from; this.#rows.seekFrom(next); ) {
+    for (let next = from; this.#rows.seekFrom(next);) {
       next = this.#rows.offset + 1;
       yield this.#currentRow();
     }

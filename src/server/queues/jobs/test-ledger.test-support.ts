@@ -171,7 +171,7 @@ export class TestLedger {
   batches(): Buffer[] {
     const all: Buffer[] = [];
     const upTo = this.source.highWatermark;
-    for (let from = 0; from < upTo; ) {
+    for (let from = 0; from < upTo;) {
       from = visitBatches(
         this.source,
         { from, upTo, skipsAborted: false },

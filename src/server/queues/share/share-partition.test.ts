@@ -46,7 +46,7 @@ describe('record acquisition', () => {
     withQueue({ maxRecordLocks: 100 }, async (queue) => {
       for (let batch = 0; batch < 10; batch++) queue.add(values(100));
       await queue.fetch('slow', { maxRecords: 1, isExact: true });
-      for (let done = 1; done < 1000; ) {
+      for (let done = 1; done < 1000;) {
         const jobs = await queue.fetch('fast', { isExact: true });
         assert.deepEqual(offsetsOf(jobs), numbers(Math.min(99, 1000 - done), done));
         assert.deepEqual(await queue.fetch('other'), []);

@@ -60,7 +60,7 @@ export class UnreadJobs {
     const known = isReusable ? this.#stretches.filter((each) => each.from >= from && each.to <= upTo) : [];
     const stretches: Stretch[] = [];
     let offset = from;
-    for (let reads = 0, index = 0; offset < upTo && stretches.length < MAX_STRETCHES; ) {
+    for (let reads = 0, index = 0; offset < upTo && stretches.length < MAX_STRETCHES;) {
       let next = known[index];
       if (next?.from === offset) index++;
       else if (reads++ >= MAX_READS_PER_CALL) break;

@@ -59,7 +59,7 @@ export function idRecorder(context: IdRecorderContext, ids: () => HighestId[], c
   };
   const run = async (): Promise<void> => {
     isRunning = true;
-    for (let failures = 0; !closed.aborted; ) {
+    for (let failures = 0; !closed.aborted;) {
       const unrecorded = unrecordedSchemaIds(image(), ids());
       if (unrecorded.length === 0) {
         const recorded = recordedSchemaIds(image());

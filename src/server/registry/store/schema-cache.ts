@@ -196,7 +196,7 @@ export class SchemaCache {
     this.#isLoading = position.completeAtMs === undefined;
     // Compaction may have removed the last records.
     if (batches.length === 0) position.offset = Math.max(position.offset, highWatermark);
-    for (let at = 0; at < batches.length; ) {
+    for (let at = 0; at < batches.length;) {
       const size = wholeBatchBytes(batches, at);
       if (size <= 0) throw unavailable('the leader sent an incomplete batch');
       if (!batch.isControl(batch.attributes(batches, at))) this.#replayBatch(batches, at);

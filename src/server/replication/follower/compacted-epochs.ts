@@ -16,7 +16,7 @@ export async function copyEpochStarts(
 ): Promise<void> {
   const { log } = followed.partition;
   try {
-    for (let epoch = log.epochs.latest; epoch > Math.max(0, knownEpoch); ) {
+    for (let epoch = log.epochs.latest; epoch > Math.max(0, knownEpoch);) {
       const previous = await leader.endOf(epoch - 1);
       if (previous.errorCode !== ErrorCode.NONE || previous.offset < 0 || !followed.isCurrent) break;
       if (!log.epochs.backdate(epoch, Math.max(previous.offset, log.startOffset))) break;

@@ -43,7 +43,7 @@ function startsBeforeEmptyLog(log: FollowerLog, fetched: Buffer): boolean {
 /** Whether the leader has compacted the range that it has sent. `batches` are not validated yet. */
 export function isCompacted(log: FollowerLog, batches: Buffer): boolean {
   if (!log.config.compactPolicy) return false;
-  for (let at = 0, end = log.nextOffset; at + batch.BATCH_HEADER_BYTES <= batches.length; ) {
+  for (let at = 0, end = log.nextOffset; at + batch.BATCH_HEADER_BYTES <= batches.length;) {
     if (batch.showsCompaction(batches, at, end)) return true;
     end = batch.lastOffset(batches, at) + 1;
     at += Math.max(batch.BATCH_HEADER_BYTES, batch.batchBytes(batches, at));

@@ -55,7 +55,7 @@ export class TopicFollower {
 
   /** Runs until the signal fires. */
   async follow(signal: AbortSignal): Promise<void> {
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       const signals = [signal, this.#cache.termEnded?.()];
       try {
         await this.catchUp();

@@ -130,7 +130,7 @@ function horizonBits(bits: number, horizon: Timestamp | undefined): number {
 
 /** Copies each run of adjacent records in one call. */
 function copyRecords(records: Buffer, kept: KeptRecords, out: BatchOutput): void {
-  for (let index = 0; index < kept.count; ) {
+  for (let index = 0; index < kept.count;) {
     const from = kept.starts[index]!;
     let to = kept.ends[index]!;
     for (index++; index < kept.count && kept.starts[index] === to; index++) to = kept.ends[index]!;

@@ -56,7 +56,7 @@ export class KeyHasher {
     let sum1 = 0;
     let sum2 = 0;
     let sum3 = 0;
-    for (let at = from; at < end; ) {
+    for (let at = from; at < end;) {
       if (at > from) {
         // If long keys are rare, V8 does not inline these calls. Without `+`, it would then box the sums of all keys.
         sum0 = +this.#timesPoint(sum0, 0);

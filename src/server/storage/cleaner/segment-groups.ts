@@ -18,7 +18,7 @@ export interface GroupLimits {
  */
 export function groupSegments(segments: readonly Segment[], limits: GroupLimits): Segment[][] {
   const groups: Segment[][] = [];
-  for (let at = 0; at < segments.length; ) {
+  for (let at = 0; at < segments.length;) {
     const group = [segments[at]!];
     let bytes = sizesOf(segments[at++]!);
     for (; at < segments.length; at++) {

@@ -3,15 +3,7 @@ import type { FileHandle, FileSystem } from '../../../common/base/files/file-sys
 import { disk as realDisk } from '../../system/files/disk.ts';
 
 export type Operation =
-  | 'open'
-  | 'write'
-  | 'truncate'
-  | 'sync'
-  | 'read'
-  | 'rename'
-  | 'remove'
-  | 'removeAsync'
-  | 'replace';
+  'open' | 'write' | 'truncate' | 'sync' | 'read' | 'rename' | 'remove' | 'removeAsync' | 'replace';
 
 export interface Fault {
   readonly operation: Operation;

@@ -116,7 +116,7 @@ export class LogMoves {
 
   /** Splits the wait into short steps, so that a changed limit applies soon. */
   async #wait(bytes: number): Promise<void> {
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const limit = this.#bytesPerSecond();
       if (limit === undefined) return;
       const part = Math.min(left, Math.max(1, limit / WAITS_PER_SECOND));

@@ -149,7 +149,7 @@ export class DroppedTail {
   #batchAt(segment: Segment, position: number): BatchBounds {
     let batch: BatchBounds | undefined;
     let low = segment.baseOffset;
-    for (let high = this.endOffset; low < high; ) {
+    for (let high = this.endOffset; low < high;) {
       const middle = Math.floor((low + high) / 2);
       const found = segment.search(middle);
       if (found.outcome === 'found' && found.position + found.bytes <= position) low = middle + 1;

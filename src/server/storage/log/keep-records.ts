@@ -44,7 +44,7 @@ function copyParts(
     const source = segment.file.use();
     const target = fileSystem.open(`${path}/${fileName}`);
     try {
-      for (let done = 0; done < length; ) {
+      for (let done = 0; done < length;) {
         const count = source.readSync(chunk.subarray(0, length - done), from + done);
         if (count === 0) return;
         if (progress.bytes + count > usableBytes) throw fullDiskError();

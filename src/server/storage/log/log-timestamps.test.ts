@@ -168,7 +168,7 @@ describe('timestamps beyond 2^53', () => {
       const bytes = readAll(log, 0);
       const kept: Int64[] = [];
       for (let at = 0; at < bytes.length; at += batchBytes(bytes, at)) {
-        for (const records = openRecords(bytes, at); records.next(); ) kept.push(records.exactTimestamp);
+        for (const records = openRecords(bytes, at); records.next();) kept.push(records.exactTimestamp);
       }
       assert.deepEqual(kept, [
         FIRST_TIMESTAMP + 1,

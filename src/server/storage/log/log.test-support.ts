@@ -65,7 +65,7 @@ export function buildRecords({ values, timestamp = FIRST_TIMESTAMP, ...rest }: R
 /** Reads all batches from the one that holds `from` to `upTo`, at most `maxBytes` at once. */
 export function readAll(log: Log, from: Offset, upTo: Offset = log.endOffset, maxBytes = 2 ** 20): Buffer {
   const parts: Buffer[] = [];
-  for (let offset = from; offset < upTo; ) {
+  for (let offset = from; offset < upTo;) {
     const outcome = log.reader.read(offset, { maxBytes, minOneBatch: true, upTo });
     assert.ok(outcome.ok, 'a read inside the log succeeds');
     if (outcome.region === undefined) break;

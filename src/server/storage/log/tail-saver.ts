@@ -186,7 +186,7 @@ export class TailSaver {
 
   async #copyPart(save: Save, { segment, fileName, from, length }: TailPart, maxBytes: number): Promise<boolean> {
     const { fileSystem, budget } = this.#log;
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const count = save.isWanted() ? Math.min(STEP_BYTES, length - done, maxBytes - save.bytes) : 0;
       if (count === 0) return false;
       const path = `${save.path}/${fileName}`;

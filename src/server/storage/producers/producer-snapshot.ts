@@ -66,7 +66,7 @@ export function snapshotEntries(bytes: Buffer): Iterable<ProducerEntry> | undefi
 }
 
 function* decodeEntries(bytes: Buffer): Iterable<ProducerEntry> {
-  for (let at = ENTRIES_AT; at < bytes.length; ) {
+  for (let at = ENTRIES_AT; at < bytes.length;) {
     const entry = new ProducerEntry(readInt64(bytes, at));
     for (; at < bytes.length && readInt64(bytes, at) === entry.producerId; at += ENTRY_BYTES)
       decodeEntry(bytes, at, entry);

@@ -360,7 +360,7 @@ interface ReadBatch {
 
 function batchesOf(bytes: Buffer): ReadBatch[] {
   const batches: ReadBatch[] = [];
-  for (let at = 0; at + 12 <= bytes.length && at + batch.batchBytes(bytes, at) <= bytes.length; ) {
+  for (let at = 0; at + 12 <= bytes.length && at + batch.batchBytes(bytes, at) <= bytes.length;) {
     const bits = batch.attributes(bytes, at);
     const control = batch.isControl(bits);
     const [record] = control ? [...readRecords(bytes, at)] : [];
@@ -540,7 +540,7 @@ function checkCommitted(random: Random, log: Log, model: Model): void {
   assert.ok(stable >= least && stable <= most, `last stable offset ${stable}, not ${least} to ${most}`);
   const from = model.start + random.below(Math.max(1, model.end - model.start));
   const seen: number[] = [];
-  for (let offset = from; offset < stable; ) {
+  for (let offset = from; offset < stable;) {
     const upTo = stable;
     const maxBytes = 100 + random.below(2000);
     const outcome = log.reader.read(offset, { maxBytes, minOneBatch: true, upTo, collectAborted: true });
@@ -584,7 +584,7 @@ async function compareWithFollower(random: Random, log: Log): Promise<void> {
     const follower = newLog(directory, { segmentBytes: 2000 });
     if (log.startOffset === 0) {
       const bytes = readAll(log, 0);
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         let end = at;
         for (let count = 1 + random.below(5); count > 0 && end < bytes.length; count--)
           end += batch.batchBytes(bytes, end);

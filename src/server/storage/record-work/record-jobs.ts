@@ -88,7 +88,7 @@ function prepare(batch: Buffer, { rules, compression }: PrepareJob, estimatedByt
 }
 
 function search(batch: Buffer, { timestamp, from }: SearchJob, maxUncompressedBytes: number | undefined): JobResult {
-  for (const records = openRecords(batch, 0, { maxUncompressedBytes }); records.next(); ) {
+  for (const records = openRecords(batch, 0, { maxUncompressedBytes }); records.next();) {
     if (records.exactTimestamp < timestamp || records.offset < from) continue;
     return { found: { offset: records.offset, timestamp: records.exactTimestamp, leaderEpoch: leaderEpoch(batch, 0) } };
   }

@@ -114,7 +114,7 @@ export class RemoteLog {
    * rejects with its reason or with CorruptRecords.
    */
   async offsetForTimestamp(timestamp: Int64, signal: AbortSignal): Promise<TimestampedOffset | undefined> {
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const found = await this.#findSegment(offset, signal, ({ maxTimestamp }) => maxTimestamp >= timestamp);
       if (found === undefined) return undefined;
       offset = await this.#searchStart(found, timestamp, signal);

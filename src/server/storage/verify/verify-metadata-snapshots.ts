@@ -21,7 +21,7 @@ export function verifyMetadataSnapshots(directory: string, findings: Findings, f
 
 function problemOf(bytes: Buffer): string | undefined {
   const types: number[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = wholeBatchBytes(bytes, at);
     if (size <= 0) return `there is no complete batch at byte ${at}`;
     if (!matchesChecksum(bytes, at)) return `the batch at byte ${at} does not match its checksum`;

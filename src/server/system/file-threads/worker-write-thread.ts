@@ -72,7 +72,7 @@ class WorkerWriteThread implements WriteThread {
 
   readonly #writeSlice = (): void => {
     if (this.#isSubmitted) return;
-    for (let spentMs = 0; spentMs < SLICE_MS && this.#ownCount < this.#count && this.#writesHere(); ) {
+    for (let spentMs = 0; spentMs < SLICE_MS && this.#ownCount < this.#count && this.#writesHere();) {
       spentMs += this.#round.perform(this.#ownCount++);
     }
     if (this.#ownCount < this.#count && this.#writesHere()) systemClock.afterTurn(this.#writeSlice);

@@ -155,7 +155,7 @@ export class WriteRound {
 
 /** Consumes `parts`. */
 function writeFully(fd: number, parts: Uint8Array[], position: number): void {
-  for (let at = position; parts.length > 0; ) {
+  for (let at = position; parts.length > 0;) {
     let written = writevSync(fd, parts, at);
     at += written;
     while (parts.length > 0 && written >= parts[0]!.length) written -= parts.shift()!.length;

@@ -14,7 +14,7 @@ round.preallocate = preallocatorFor(workerData.directory);
 const { counters } = round;
 Atomics.store(counters, Counter.hasStarted, 1);
 
-for (let finished = 0; ; ) {
+for (let finished = 0; ;) {
   Atomics.wait(counters, Counter.submitted, finished);
   const count = (Atomics.load(counters, Counter.submitted) - finished) | 0;
   if (count > 0 && Atomics.exchange(counters, Counter.hasNewMemory, 0) === 1) {

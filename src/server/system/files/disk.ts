@@ -274,7 +274,7 @@ async function replaceOnThreadPool(path: string, content: Uint8Array, isLatest: 
   const temporary = `${path}.async.tmp`;
   const fd = await openAsync(temporary, 'w', newFileMode(path));
   try {
-    for (let at = 0; at < content.length; ) {
+    for (let at = 0; at < content.length;) {
       at += (await writeAsync(fd, content, at, content.length - at, at)).bytesWritten;
     }
     await fdatasyncAsync(fd);

@@ -136,11 +136,11 @@ async function readFully(file: fs.FileHandle, target: Uint8Array, position: numb
 }
 
 async function appendFully(file: fs.FileHandle, bytes: Uint8Array): Promise<void> {
-  for (let count = 0; count < bytes.length; ) count += (await file.write(bytes, count)).bytesWritten;
+  for (let count = 0; count < bytes.length;) count += (await file.write(bytes, count)).bytesWritten;
 }
 
 async function appendBlocking(file: fs.FileHandle, bytes: Uint8Array): Promise<void> {
-  for (let count = 0; count < bytes.length; ) count += writeSync(file.fd, bytes, count);
+  for (let count = 0; count < bytes.length;) count += writeSync(file.fd, bytes, count);
 }
 
 function unlessAbsent<T>(result: Promise<T>): Promise<T | undefined> {

@@ -234,7 +234,7 @@ export class SimulatedDisk {
   find(hostPath: string): SimulatedNode | undefined {
     const path = posixPath(hostPath);
     let node: SimulatedNode | undefined = this.#root;
-    for (let from = 1; from <= path.length; ) {
+    for (let from = 1; from <= path.length;) {
       if (!(node instanceof SimulatedDirectory)) return undefined;
       const slash = path.indexOf('/', from);
       const end = slash < 0 ? path.length : slash;

@@ -149,7 +149,7 @@ function keepSome(survivor: PagedBytes, change: Change, random: Random): void {
   } else {
     // The new length survives, but only some of the sectors.
     if (at + bytes.length > survivor.length) survivor.resize(at + bytes.length);
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const to = Math.min(bytes.length, from + SECTOR_BYTES - ((at + from) % SECTOR_BYTES));
       if (random.below(2) === 0) survivor.write(bytes.subarray(from, to), at + from);
       from = to;

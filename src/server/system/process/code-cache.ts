@@ -98,7 +98,7 @@ function encodeCache(scripts: readonly Script[]): Buffer[] {
 /** Omits a truncated part. */
 function decodeCache(cache: Buffer): Buffer[] {
   const parts: Buffer[] = [];
-  for (let start = LENGTH_BYTES; start < cache.length; ) {
+  for (let start = LENGTH_BYTES; start < cache.length;) {
     const end = start + cache.readUInt32LE(start - LENGTH_BYTES);
     if (end === start || end > cache.length) break;
     parts.push(cache.subarray(start, end));
@@ -181,7 +181,7 @@ function readResizable(path: string, prefix = '', suffix = ''): Buffer<Resizable
     const end = prefix.length + fstatSync(fd).size;
     const length = end + suffix.length;
     const bytes = Buffer.from(new Resizable(length, { maxByteLength: length }));
-    for (let at = bytes.write(prefix); at < end; ) {
+    for (let at = bytes.write(prefix); at < end;) {
       const count = readSync(fd, bytes, at, end - at, null);
       if (count === 0) throw new Error(`${path} became shorter while it was read`);
       at += count;

@@ -82,7 +82,7 @@ export class CatalogGaps {
 
 /** The first offset at or after `from` that is neither in a finished upload nor on local disk. */
 function firstGap({ catalog, log }: LedPartition, from: Offset): Offset | undefined {
-  for (let offset = from; offset < log.localStartOffset; ) {
+  for (let offset = from; offset < log.localStartOffset;) {
     const ends = catalog.covering(offset).map((segment) => sharedEndOffset(segment, log.lineage));
     const next = Math.max(offset, ...ends);
     if (next === offset) return offset;

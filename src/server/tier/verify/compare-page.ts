@@ -70,7 +70,7 @@ export async function comparePage(
 /** Ends at the last upload, or at the start of the local log if that is later. */
 function* spansFrom(replica: TieredReplica, from: Offset): Generator<Span> {
   const { log } = replica.partition;
-  for (let startOffset = Math.max(from, log.startOffset); ; ) {
+  for (let startOffset = Math.max(from, log.startOffset); ;) {
     const copy = copyAt(replica, startOffset);
     if (copy === undefined && startOffset >= log.localStartOffset) return;
     const endOffset = copy?.nextOffset ?? endOfGap(replica, startOffset);

@@ -132,7 +132,7 @@ function boundValues(message: Buffer): string {
   if (formatsAt + 2 > message.length) return '';
   const countAt = formatsAt + 2 + 2 * message.readUInt16BE(formatsAt);
   const values: string[] = [];
-  for (let at = countAt + 2; at + 4 <= message.length && values.length < message.readUInt16BE(countAt); ) {
+  for (let at = countAt + 2; at + 4 <= message.length && values.length < message.readUInt16BE(countAt);) {
     const value = message.subarray(at + 4, at + 4 + Math.max(0, message.readInt32BE(at)));
     const isInteger = [2, 4, 8].includes(value.length) && value[0]! < 0x20;
     values.push(String(isInteger ? BigInt(`0x${value.toString('hex')}`) : value));

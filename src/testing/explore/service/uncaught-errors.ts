@@ -55,7 +55,7 @@ export function isPortTaken(error: unknown): boolean {
 
 function causesOf(error: unknown): { readonly code?: unknown; readonly message?: unknown }[] {
   const causes: object[] = [];
-  for (let each = error; typeof each === 'object' && each !== null && causes.length < MAX_CAUSES; ) {
+  for (let each = error; typeof each === 'object' && each !== null && causes.length < MAX_CAUSES;) {
     causes.push(each);
     each = (each as Error).cause;
   }

@@ -52,7 +52,7 @@ export function elementsOf(text: string): string[] {
 /** Returns the nesting depth of any text, and roughly how many objects parsing it would allocate. */
 export function measureJson(text: string): { readonly depth: number; readonly items: number } {
   let [level, depth, items] = [0, 0, 0];
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const code = text.charCodeAt(at);
     if (code === OPEN_OBJECT || code === OPEN_ARRAY) depth = Math.max(depth, ++level);
     else if (code === CLOSE_OBJECT || code === CLOSE_ARRAY) level--;

@@ -16,7 +16,7 @@ export function decompressFrame(frame: Buffer): Buffer {
   const { blocksAt, contentBytes, maxBytes } = readZstdFrame(frame, 0);
   const output = new BlockOutput(Math.min(maxBytes, contentBytes ?? maxBytes));
   const decoder = new BlockDecoder(output);
-  for (let at = blocksAt, header = 0; (header & 1) === 0; ) {
+  for (let at = blocksAt, header = 0; (header & 1) === 0;) {
     header = frame.readUIntLE(at, 3);
     at += 3;
     const size = header >>> 3;

@@ -56,7 +56,7 @@ export function readFseTable(bytes: Buffer, maxLog: number, maxSymbols: number):
   const log = read(4) + 5;
   if (log > maxLog) throw new RangeError('a table is too large');
   const counts: number[] = [];
-  for (let left = 1 << log; left > 0; ) {
+  for (let left = 1 << log; left > 0;) {
     // The smallest values are one bit shorter.
     const width = highestBit(left + 1);
     const shortValues = (2 << width) - 2 - left;
@@ -64,7 +64,7 @@ export function readFseTable(bytes: Buffer, maxLog: number, maxSymbols: number):
     if (value >= shortValues && read(1) === 1) value += (1 << width) - shortValues;
     counts.push(value - 1);
     left -= Math.abs(value - 1);
-    for (let zeros = 3; value === 1 && zeros === 3 && counts.length <= maxSymbols; ) {
+    for (let zeros = 3; value === 1 && zeros === 3 && counts.length <= maxSymbols;) {
       zeros = read(2);
       for (let each = 0; each < zeros; each++) counts.push(0);
     }

@@ -47,7 +47,7 @@ export async function appendInSlices(operation: ProduceOperation, usage: Request
   const { clock } = operation.dependencies.services;
   const budget = TurnBudget.of(clock);
   operation.invalidatePartitions();
-  for (let next = 0; next < writes.length; ) {
+  for (let next = 0; next < writes.length;) {
     await budget.next('appends to many partitions', 'urgent');
     const startMs = clock.monotonicMs();
     do append(operation, writes[next++]!);

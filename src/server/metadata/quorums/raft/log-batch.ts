@@ -29,7 +29,7 @@ export interface LogBatch {
 /** Splits the bytes of a fetch. Ignores an incomplete batch at the end. Throws CorruptRecords. */
 export function splitBatches(bytes: Buffer): LogBatch[] {
   const batches: LogBatch[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = wholeBatchBytes(bytes, at);
     if (size <= 0) break;
     if (!matchesChecksum(bytes, at)) throw new CorruptRecords(`the checksum of the batch at byte ${at} is wrong`);

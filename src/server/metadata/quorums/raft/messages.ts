@@ -162,9 +162,4 @@ export interface VersionsResponse {
 
 /** A response as the requesting node receives it. */
 export type PeerResponse =
-  | VoteReply
-  | EpochReply
-  | FetchResponse
-  | FetchSnapshotResponse
-  | ChangeVoterReply
-  | VersionsResponse;
+  VoteReply | EpochReply | FetchResponse | FetchSnapshotResponse | ChangeVoterReply | VersionsResponse;

@@ -20,8 +20,7 @@ export interface QuorumHistory {
 
 /** A control record that changes the quorum. */
 export type QuorumChange =
-  | { readonly offset: Offset; readonly voters: VoterSet }
-  | { readonly offset: Offset; readonly kraftVersion: number };
+  { readonly offset: Offset; readonly voters: VoterSet } | { readonly offset: Offset; readonly kraftVersion: number };
 
 export function newHistory(configuredVoters: VoterSet, changes: readonly QuorumChange[] = []): QuorumHistory {
   return withChanges({ configuredVoters, voters: [], kraftVersions: [] }, changes);

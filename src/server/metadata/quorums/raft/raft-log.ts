@@ -137,7 +137,7 @@ export class RaftLog implements RaftStorage {
     const start = next > 0 || first === undefined ? newest : first;
     let history = newHistory(configuredVoters, changesOf(start.quorumRecords, next - 1));
     const committed = new CommittedImage(newest.image, newest.lastContainedMs, options.nodeId);
-    for (let offset = next; offset < log.endOffset; ) {
+    for (let offset = next; offset < log.endOffset;) {
       const batches = splitBatches(await readBatches(log, offset, READ_BYTES)).filter(
         (each) => each.lastOffset >= offset,
       );

@@ -53,7 +53,7 @@ export function registryListenerOptions(
   const address = registryAddress(config);
   if (address === undefined || address.port === 0) return [];
   let { port } = address;
-  for (let left = distance; left > 0; ) if (!taken.includes(++port)) left--;
+  for (let left = distance; left > 0;) if (!taken.includes(++port)) left--;
   return [`sluice.schema.registry.listener=${formatEndpoint({ host: address.host, port })}`];
 }
 

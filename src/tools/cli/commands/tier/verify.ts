@@ -86,7 +86,7 @@ async function verify(cluster: Cluster, partition: TopicPartition): Promise<Veri
     unavailable: null,
   };
   try {
-    for (let cursor: TierCursor | null = { offset: 0, page: null }; cursor !== null; ) {
+    for (let cursor: TierCursor | null = { offset: 0, page: null }; cursor !== null;) {
       const step: TierComparison = await askLeader(cluster, { ...partition, cursor });
       for (const count of ['segments', 'bytes', 'unknownSegments'] as const) sum[count] += step[count];
       sum.faults.push(...step.faults);

@@ -18,7 +18,7 @@ export function newExportId(): string {
 export async function followExport(topic: string, id: string): Promise<void> {
   exportError.value = undefined;
   try {
-    for (let unknownPolls = 0; unknownPolls < MAX_UNKNOWN_POLLS; ) {
+    for (let unknownPolls = 0; unknownPolls < MAX_UNKNOWN_POLLS;) {
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
       const outcome = await request<ExportOutcome>(buildUrl(['api', 'exports', id]));
       if (outcome.state === 'done') return;

@@ -71,7 +71,7 @@ function planRepartitionTopics(
   const planned = new Map(
     topics.filter(({ partitions }) => partitions !== 0).map((each) => [each.name, each.partitions]),
   );
-  for (let waiting = subtopologies; waiting.length > 0; ) {
+  for (let waiting = subtopologies; waiting.length > 0;) {
     const stillWaiting = waiting.filter(({ sourceTopics, repartitionSourceTopics, repartitionSinkTopics }) => {
       const open = repartitionSinkTopics.filter((name) => !planned.has(name));
       const count = largest([
