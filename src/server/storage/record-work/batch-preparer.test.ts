@@ -128,15 +128,23 @@ test('an uncompressed batch of the maximum size with records of 100 bytes stays 
   assert.ok(batch.costUs > 0 && isSurelyQuick([batch]));
 });
 
-test('an uncompressed batch of 8 MB stays on the fast path if it has one record, but not if it has very many', () => {
+test('an uncompressed batch of 8 MB stays on the fast path only if one well-formed value fills it', () => {
   const topic = { ...defaultLogConfig, maxMessageBytes: 1e7 };
-  const isQuick = (count: number) => {
-    const record = { key: null, value: Buffer.alloc(8e6 / count), timestamp: 1 };
-    const records = buildBatch({ records: new Array(count).fill(record) });
+  const isQuick = (records: Buffer) => {
     const costUs = recordCostUs(topic, records, 1);
     assert.ok(costUs > 0);
     return isSurelyQuick([{ records, config: topic, costUs, logger: silentLogger }]);
   };
-  assert.ok(isQuick(1));
-  assert.ok(!isQuick(40_000));
+  const batchOf = (count: number, fields: object) =>
+    buildBatch({ records: new Array(count).fill({ key: null, value: null, timestamp: 1, ...fields }) });
+  const large = batchOf(1, { value: Buffer.alloc(8e6) });
+  // The record's length has four bytes here. Its attributes and timestamp delta have one each.
+  const offsetDeltaAt = BATCH_HEADER_BYTES + 6;
+  const headers = new Array(80_000).fill({ key: 'trace', value: Buffer.alloc(93) });
+
+  assert.ok(isQuick(large));
+  assert.ok(!isQuick(batchOf(40_000, { value: Buffer.alloc(200) })), 'many records');
+  assert.ok(!isQuick(batchOf(1, { headers })), 'many headers');
+  assert.ok(!isQuick(Buffer.from(large).fill(2, offsetDeltaAt, offsetDeltaAt + 1)), 'misnumbered');
+  assert.ok(!isQuick(large.subarray(0, -1)), 'truncated');
 });

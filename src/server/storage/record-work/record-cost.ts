@@ -1,9 +1,11 @@
-/** Estimates from a batch's header how long it takes to validate and recompress its records, in microseconds. */
+/** Estimates how long it takes to validate and recompress the records of a batch, in microseconds. */
 
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { Timestamp } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { CODECS } from '../../../common/records/compression/codec-numbers.ts';
+import { CorruptRecords } from '../../../common/records/corrupt-records.ts';
+import { openRecords } from '../../../common/records/reader.ts';
 import { readsRecords } from '../../../common/records/validate.ts';
 import type { LogConfig } from '../base/log-config.ts';
 import { leaderRules } from './prepare-append.ts';
@@ -25,8 +27,8 @@ const BYTES_PER_US = { read: 4000, unpack: 1000, gunzip: 400, fastCodec: 200, gz
 const MAX_FAST_LEVEL = 6;
 /** Assumed compression ratio. Most records compress less. */
 const ASSUMED_RATIO = 10;
-/** Validation skips keys and values, which fill a large uncompressed batch. Copying it to a thread would cost far more. */
-const MAX_PARSED_BYTES = 2 * 2 ** 20;
+/** Smaller batches are cheap enough without a look at their records. */
+const MIN_LARGE_RECORD_BYTES = 2 ** 20;
 const FROM_CLIENT = { origin: 'client' } as const;
 
 /** 0 if the topic needs only the header. */
@@ -42,7 +44,7 @@ export function recordCostUs(config: LogConfig, sent: Buffer, nowMs: Timestamp):
   const unpackSpeed = codec === CODECS.gzip ? BYTES_PER_US.gunzip : BYTES_PER_US.unpack;
   const unpackUs = codec === CODECS.none ? 0 : CODEC_CALL_US + bytes / unpackSpeed;
   const recordUs = rules.delaysDelivery === true ? RECORD_US.delayed : RECORD_US.plain;
-  const parsedBytes = codec === CODECS.none ? Math.min(bytes, MAX_PARSED_BYTES) : bytes;
+  const parsedBytes = bytes - largeValueBytes(sent);
   const readUs = unpackUs + Math.abs(batch.recordCount(sent, 0)) * recordUs + parsedBytes / BYTES_PER_US.read;
   return (reads ? readUs : 0) + (converts ? unpackUs + CODEC_CALL_US + bytes / speedOf(compression) : 0);
 }
@@ -61,6 +63,21 @@ export function assumedBytes(sent: Buffer): number {
 
 export function isCompressed(sent: Buffer): boolean {
   return batch.codecOf(batch.attributes(sent, 0)) !== CODECS.none;
+}
+
+/**
+ * Producers send a large record in a batch of its own. Validation skips its value unless the record must be renumbered, so copying it
+ * to a thread would cost far more than the work.
+ */
+function largeValueBytes(sent: Buffer): number {
+  if (sent.length < MIN_LARGE_RECORD_BYTES || isCompressed(sent) || batch.recordCount(sent, 0) !== 1) return 0;
+  try {
+    const cursor = openRecords(sent, 0);
+    return cursor.next() && cursor.offsetDelta === 0 ? Math.max(0, cursor.valueLength) : 0;
+  } catch (error) {
+    if (error instanceof CorruptRecords) return 0;
+    throw error;
+  }
 }
 
 function speedOf({ codec, level = 0 }: Exclude<LogConfig['compression'], 'producer'>): number {
