@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
+import { NO_FSYNC } from '../../src/server/config/no-fsync.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { FILE_SYSTEMS, mountLoopDisk, SKIP_LOOP_DISKS as skip } from '../harness/cluster/loop-disk.ts';
 import { smallDiskAt } from '../harness/cluster/small-disk.ts';
@@ -28,8 +29,9 @@ for (const fileSystem of FILE_SYSTEMS) {
     cleanUps.push(pool.unmount);
     const disk = mountLoopDisk(`${root}/disk`, { fileSystem, image: `${root}/pool/image`, bytes: 320 * 2 ** 20 });
     cleanUps.push(disk.unmount);
-    const start = () =>
-      startBrokerProcess(`${root}/disk/data`, { settings: { 'metadata.log.dir': `${root}/metadata` } });
+    // Replicated partitions have this policy by default. With fsync, no acknowledged record is only in the page cache.
+    const settings = { ...NO_FSYNC, 'metadata.log.dir': `${root}/metadata` };
+    const start = () => startBrokerProcess(`${root}/disk/data`, { settings });
     let broker = await start();
     cleanUps.push(() => broker.kill());
     const connection = broker.connect();
