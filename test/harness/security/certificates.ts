@@ -108,6 +108,8 @@ subjectKeyIdentifier = hash
 authorityKeyIdentifier = keyid
 [authority]
 basicConstraints = critical, CA:true
+# Python rejects an authority without this.
+keyUsage = critical, keyCertSign, cRLSign
 subjectKeyIdentifier = hash
 `;
 
