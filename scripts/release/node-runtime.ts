@@ -36,7 +36,7 @@ function isSharedBuild(): boolean {
   return variables.some(([name, value]) => name.startsWith('node_shared') && String(value) === 'true');
 }
 
-function installedLicense(): string | undefined {
+export function installedLicense(): string | undefined {
   const prefix = dirname(dirname(realpathSync(process.execPath)));
   return [join(prefix, 'LICENSE'), join(prefix, 'share', 'doc', 'nodejs', 'LICENSE')].find(existsSync);
 }

@@ -11,6 +11,7 @@ import { builtPath, clientsDirectory, projectRoot } from '../harness/system/path
 import { findPostgres, startPostgres } from '../harness/system/postgres.ts';
 import { runProgram, runSuccessfully } from '../harness/system/program.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
+import { NODE_LICENSE_FLAGS } from './node-license.ts';
 import { PRELOADS, REJECTED_FLAG, UNKNOWN_FLAG } from './node-preloads.ts';
 
 const TIMEOUT_MS = 300_000;
@@ -136,7 +137,7 @@ async function install(wheels: string): Promise<void> {
   const options = { workingDirectory: home, timeoutMs: TIMEOUT_MS };
   await runSuccessfully(
     process.execPath,
-    [builtPath('scripts/release/build-archive.js'), flag, '--out', 'dist/packages'],
+    [builtPath('scripts/release/build-archive.js'), flag, '--out', 'dist/packages', ...NODE_LICENSE_FLAGS],
     options,
   );
   await runSuccessfully('python3', ['-m', 'venv', 'venv'], options);

@@ -14,6 +14,7 @@ import { builtPath, clientsDirectory, projectRoot } from '../harness/system/path
 import { findPostgres, startPostgres } from '../harness/system/postgres.ts';
 import { type ProgramOptions, runProgram, runSuccessfully } from '../harness/system/program.ts';
 import { compileJava, findFranzGo, findNodeClient, requireToolchain } from '../harness/system/toolchain.ts';
+import { NODE_LICENSE_FLAGS } from './node-license.ts';
 import { PRELOADS, REJECTED_FLAG, UNKNOWN_FLAG } from './node-preloads.ts';
 
 const EXAMPLES = join(projectRoot, 'examples');
@@ -54,7 +55,9 @@ let installation: Promise<unknown> | undefined;
 function installExtension(): Promise<unknown> {
   const [, flag] = /^npm run archive -- (\S+)/.exec(blocksOf('guides/testing.md', 'Java')[0]!)!;
   const script = builtPath('scripts/release/build-archive.js');
-  installation ??= runSuccessfully(process.execPath, [script, flag!], { timeoutMs: BUILD_TIMEOUT_MS });
+  installation ??= runSuccessfully(process.execPath, [script, flag!, ...NODE_LICENSE_FLAGS], {
+    timeoutMs: BUILD_TIMEOUT_MS,
+  });
   return installation;
 }
 
