@@ -46,13 +46,14 @@ export async function countJobs(deliveries: JobDeliveries): Promise<QueueCounts>
   return { ...counts, oldestTimestamp, oldestWaitingTimestamp };
 }
 
-/** Returns the counts for a group that has not fetched yet. */
+/** A group that has not fetched from the partition yet is counted as the one that will adopt the unnamed table. */
 export function countWithoutTable(ledger: Ledger, clock: Clock): QueueCounts {
   const unnamed = new Map(ledger.tables()).get(null);
+  const waiting = unnamed && new WaitingJobs(unnamed, clock.wallMs(), false);
   return {
     startOffset: NO_START_OFFSET,
     endOffset: ledger.source.highWatermark,
-    waiting: 0,
+    waiting: waiting?.readyCount ?? 0,
     isWaitingExact: true,
     inProgress: 0,
     paused: 0,
@@ -64,7 +65,7 @@ export function countWithoutTable(ledger: Ledger, clock: Clock): QueueCounts {
     oldestWaitingTimestamp: -1,
     failures: [],
     deadLetterProblem: undefined,
-    delays: unnamed && delaysOf(new WaitingJobs(unnamed, clock.wallMs(), false)),
+    delays: waiting && delaysOf(waiting),
   };
 }
 

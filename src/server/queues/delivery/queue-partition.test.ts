@@ -85,6 +85,15 @@ function withQueue(
   });
 }
 
+describe('a group that has not fetched yet', () => {
+  it('counts the jobs that wait for it', () =>
+    withQueue({}, async (queue) => {
+      queue.add(['a', 'b']);
+      queue.addJob('later', { 'deliver-at': queue.clock.wallMs() + 500 });
+      assert.deepEqual(await queue.counts(), { waiting: 2, delayed: 1 });
+    }));
+});
+
 describe('job selection', () => {
   it('picks the highest-priority job that is due, even if only one job fits', () =>
     withQueue({}, async (queue) => {
