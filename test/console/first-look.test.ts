@@ -88,9 +88,9 @@ describe('a first look at the console', { skip: skipReason }, () => {
     await eventually(async () => assert.ok(Math.abs((await heading.boundingBox()).y) < 100));
     await page.page.getByRole('link', { name: 'replay it' }).click();
     await page.page.getByRole('heading', { name: 'Replay a dead letter' }).waitFor();
-    await page.page.goto(`${served.url}/manual/security?section=if-you-are-locked-out`);
-    const moved = page.page.getByRole('heading', { name: 'If you are locked out' });
-    await eventually(async () => assert.ok(Math.abs((await moved.boundingBox()).y) < 100));
+    await page.page.goto(`${served.url}/manual/security-operations?section=if-you-are-locked-out`);
+    const section = page.page.getByRole('heading', { name: 'If you are locked out' });
+    await eventually(async () => assert.ok(Math.abs((await section.boundingBox()).y) < 100));
     for (const name of ['missing', '..%2FREADME'])
       assert.equal((await fetch(`${served.url}/api/manual/${name}`)).status, 404);
   });
