@@ -50,13 +50,13 @@ async function main(): Promise<number> {
     if (reason !== undefined) unavailable++;
     console.log(`${name}: ${reason ?? 'ready'}`);
   };
+  const install = (folder: string, lastPackage: string) =>
+    installPackages(folder, lastPackage).catch((error: Error) => report(`npm packages of ${folder}`, error.message));
   // Runs beside the other steps, because these packages are large.
-  const tracing = installPackages('tracing', 'yarn').catch((error: Error) => console.log(`npm: ${error.message}`));
-  await installPackages('node', 'pg').catch((error: Error) => console.log(`npm: ${error.message}`));
-  await installPackages('formats', 'jest-environment-jsdom').catch((error: Error) =>
-    console.log(`npm: ${error.message}`),
-  );
-  await installPackages('dev-tools', 'nodemon').catch((error: Error) => console.log(`npm: ${error.message}`));
+  const tracing = install('tracing', 'yarn');
+  await install('node', 'pg');
+  await install('formats', 'jest-environment-jsdom');
+  await install('dev-tools', 'nodemon');
   for (const target of KAFKA_TARGETS) report(`Apache ${target}`, (await targetClassPath(target)).reason);
   report('ZooKeeper', (await findZooKeeper()).reason);
   report("Aiven's plug-in", (await findAivenPlugIn()).reason);
