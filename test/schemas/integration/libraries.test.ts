@@ -219,15 +219,16 @@ test('a new required field, a changed type, and any new field under STRICT are r
 });
 
 test("a subject registered with the library's own JSON Schema converter remains usable", async () => {
-  const schema = z.object({ color });
+  // Zod's converter drops the flag.
+  const schema = z.object({ name: z.string().regex(/^a.b$/s) });
   for (const topic of ['looser', 'full', 'read-only', 'looked-up']) await registerUnadjusted(topic, schema);
-  await send('looser', jsonSchema({ schema: schema.extend({ note: z.string().optional() }) }), { color: '#FFAA00' });
+  await send('looser', jsonSchema({ schema: schema.extend({ note: z.string().optional() }) }), { name: 'a\nb' });
   await registry.setConfig('full-value', { compatibilityLevel: 'FULL' });
   await registry.setMode('read-only-value', 'READONLY');
   for (const topic of ['full', 'read-only', 'looked-up']) {
     const serde = jsonSchema({ schema, register: topic !== 'looked-up' });
-    await send(topic, serde, { color: '#ffaa00' });
-    await assert.rejects(send(topic, serde, { color: '#FFAA00' }), /must match/);
+    await send(topic, serde, { name: 'a-b' });
+    await assert.rejects(send(topic, serde, { name: 'a\nb' }), /must match/);
     assert.deepEqual(await registry.versions(`${topic}-value`), [1]);
   }
 });
