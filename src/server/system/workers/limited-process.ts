@@ -17,6 +17,11 @@ import type { Failure, WorkerEvents, WorkerHandle } from './worker-pool.ts';
 /** What Node needs to start, and what installation.ts needs to find its cache. Other variables may be secrets or options. */
 const PASSED_VARIABLES = ['LD_LIBRARY_PATH', 'NODE_PATH', 'TZ', 'HOME', 'XDG_CACHE_HOME', 'CACHE_DIRECTORY'];
 const MAX_SEMI_SPACE_MIB = 8;
+/** V8 then grows the heap in smaller steps, and glibc returns freed memory instead of keeping it for each thread. */
+const SCARCE_MEMORY = {
+  flags: ['--optimize-for-size'],
+  variables: { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072' },
+};
 const MAX_STDERR_CHARS = 8192;
 /** V8 has no exit code for this. */
 const OUT_OF_MEMORY = /out of memory|JavaScript (OOM|invalid (size|array length))/i;
@@ -82,9 +87,12 @@ export class LimitedProcess implements WorkerHandle {
 function startChild({ file, maxHeapMiB }: { readonly file: string; readonly maxHeapMiB: number }): ChildProcess {
   openInstallation();
   const settings: ChildSettings = { parentPid: process.pid, kept: keptPackage() };
+  const { isScarce, workerSemiSpaceMiB } = memoryLimits();
+  const { flags, variables } = isScarce ? SCARCE_MEMORY : { flags: [], variables: {} };
   const [command, ...args] = withoutCoreDump(runningNode(), [
     `--max-old-space-size=${maxHeapMiB}`,
-    `--max-semi-space-size=${Math.min(MAX_SEMI_SPACE_MIB, memoryLimits().workerSemiSpaceMiB)}`,
+    `--max-semi-space-size=${Math.min(MAX_SEMI_SPACE_MIB, workerSemiSpaceMiB)}`,
+    ...flags,
     ...(file.endsWith('.ts') ? ['--experimental-strip-types'] : []),
     installedPath(file),
     JSON.stringify(settings),
@@ -92,7 +100,7 @@ function startChild({ file, maxHeapMiB }: { readonly file: string; readonly maxH
   const passed = Object.fromEntries(PASSED_VARIABLES.map((name) => [name, process.env[name]]));
   return spawn(command!, args, {
     // Without that variable, Electron would start its application again.
-    env: { ...passed, ELECTRON_RUN_AS_NODE: '1', NODE_OPTIONS: yarnOptions() },
+    env: { ...passed, ...variables, ELECTRON_RUN_AS_NODE: '1', NODE_OPTIONS: yarnOptions() },
     // In a process group of its own, the child does not get the Ctrl-C of the terminal.
     detached: process.platform !== 'win32',
     // The parent's directory may be gone after an upgrade.
