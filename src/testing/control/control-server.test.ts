@@ -3,6 +3,11 @@ import { request } from 'node:http';
 import { after, before, beforeEach, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Cluster } from '../../client/cluster/cluster.ts';
+import { systemClock } from '../../common/base/clock.ts';
+import { until } from '../../common/base/until.test-support.ts';
+import { connect } from '../../common/network/channel.ts';
+import { apiVersions } from '../../common/protocol/apis/api-versions.ts';
+import { metadata } from '../../common/protocol/apis/metadata.ts';
 import { type ControlServer, openControlServer } from './control-server.ts';
 import { type ControlledCluster, startControlledCluster } from './controlled-cluster.ts';
 
@@ -173,6 +178,26 @@ test('a client that stays open during a reset cannot auto-create a kept topic fi
   await asking;
   await client.close();
   assert.match(await call('report'), /stock-2/);
+});
+
+test('replacing a topic that was auto-created after a reset disconnects only the clients that asked for it', async (context) => {
+  await call('createTopic', { topic: 'parcels' });
+  await call('reset');
+  const { hostname: host, port } = new URL(`tcp://${cluster.bootstrapServers.split(',')[0]}`);
+  const open = async (clientId: string) => {
+    const channel = await connect({ host, port: Number(port), clientId }, { clock: systemClock });
+    context.after(() => channel.close());
+    await channel.request(apiVersions, 0, {});
+    return channel;
+  };
+  const [outdated, unrelated] = await Promise.all([open('shipping'), open('billing')]);
+  await outdated.request(metadata, 4, { topics: [{ name: 'parcels' }], allowAutoTopicCreation: true });
+  await until(async () => /parcels-0/.test(await call('report')), 'the topic is auto-created');
+
+  await call('createTopic', { topic: 'parcels', partitions: 5 });
+  await until(() => !outdated.open, 'the client is disconnected');
+  assert.ok(unrelated.open);
+  assert.match(await call('report'), /parcels-4/);
 });
 
 test('a search rejects invalid options and calls out of turn, and ends when it is stopped', async () => {

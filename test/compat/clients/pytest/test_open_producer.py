@@ -1,10 +1,7 @@
 """A producer that stays open during a reset auto-creates its topic with one partition."""
 
-import time
-from contextlib import suppress
-
 import pytest
-from confluent_kafka import KafkaException, Producer
+from confluent_kafka import Producer
 from pytest_sluice import ClusterError
 
 
@@ -22,15 +19,9 @@ def test_the_next_test_can_create_the_topic(producer, kafka_cluster, partitions)
     kafka_cluster.create_topic("parcels", partitions)
     with pytest.raises(ClusterError, match="TOPIC_ALREADY_EXISTS"):
         kafka_cluster.create_topic("parcels")
-    # With several brokers, librdkafka can reconnect without reloading its metadata, so only a new client is sure to.
+    # librdkafka can reconnect without reloading its metadata, so only a new client is sure to.
     assert len(Producer(kafka_cluster.settings).list_topics(timeout=30).topics["parcels"].partitions) == partitions
-    partition = partitions - 1 if len(kafka_cluster.brokers()) == 1 else 0
-    # A busy machine can delay the producer's refresh. Without the fixture's help, it would come after five minutes.
-    for _ in range(200):
-        with suppress(KafkaException):
-            producer.produce("parcels", "lamp", partition=partition)
-            break
-        time.sleep(0.1)
+    producer.produce("parcels", "lamp", partition=0)
     producer.flush(30)
     assert len(kafka_cluster.records("parcels")) == 1
 
