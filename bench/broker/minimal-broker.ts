@@ -51,7 +51,7 @@ class Connection {
       buffer: () => this.#input.subarray(this.#heldBytes),
       callback: (bytes: number) => this.#read(bytes),
     };
-    new Socket({ handle, onread } as SocketConstructorOpts).on('close', emptyLogs).resume();
+    new Socket({ handle, onread } as unknown as SocketConstructorOpts).on('close', emptyLogs).resume();
   }
 
   #read(bytes: number): boolean {

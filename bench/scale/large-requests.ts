@@ -84,7 +84,7 @@ function responseBytes(port: number, frame: Buffer): Promise<number | undefined>
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1').setTimeout(TIMEOUT_MS, () => resolve(undefined));
     socket.on('error', () => resolve(0)).on('close', () => resolve(0));
-    socket.once('data', (chunk) => {
+    socket.once('data', (chunk: Buffer) => {
       resolve(chunk.readInt32BE());
       socket.destroy();
     });

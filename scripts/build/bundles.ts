@@ -37,7 +37,8 @@ const FOR_NODE: InputOptions = {
   cwd: projectRoot,
   platform: 'node',
   tsconfig: join(projectRoot, 'tsconfig.json'),
-  transform: { target: 'es2023' },
+  // This lowers `using`, which older application bundlers cannot parse. Nor can an older Node, which must get to our version check.
+  transform: { target: 'es2025' },
   external: isExternal,
   checks: { ineffectiveDynamicImport: false, pluginTimings: false },
 };
@@ -62,7 +63,7 @@ export const FULL_BUNDLES: BuildOptions[] = [
     input: join(WEB_SOURCE, 'main.tsx'),
     platform: 'browser',
     tsconfig: join(WEB_SOURCE, 'tsconfig.json'),
-    transform: { target: 'es2022' },
+    transform: { target: 'es2025' },
     output: { file: join(PAGES, 'console.js'), format: 'esm', minify: true },
   },
 ];

@@ -8,7 +8,7 @@ import { minifySync } from 'rolldown/utils';
  * application's bundler would not find them. `jose` is ESM-only, so Jest could not `require` it.
  */
 const INCLUDED_PACKAGES =
-  /^(protobufjs|long|re2js|papaparse|diff|jose|node-forge|string-width|strip-ansi|ansi-regex|get-east-asian-width|@exodus\/bytes|@marcbachmann\/cel-js|@oxc-project\/runtime|cross-spawn|which|isexe|path-key|shebang-(command|regex))(\/|$)/;
+  /^(protobufjs|long|re2js|papaparse|diff|jose|node-forge|string-width|strip-ansi|ansi-regex|get-east-asian-width|@exodus\/bytes|@marcbachmann\/cel-js|@oxc-project\/runtime|cross-spawn|path-key|shebang-(command|regex))(\/|$)/;
 
 /** Whether an import refers to a Node built-in or to a package that users install. */
 export function isExternal(id: string): boolean {

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readKeyStore, readTrustStore } from '../../src/common/security/tls/stores.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { TestAuthority } from '../harness/security/certificates.ts';

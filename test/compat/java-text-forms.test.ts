@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { delimiter, join } from 'node:path';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { addressText, javaAddressText } from '../../src/common/base/ip-address.ts';
 import { matchesHost } from '../../src/common/security/acl-hosts.ts';
 import { type JaasEntry, parseJaas, parseJaasSections } from '../../src/common/security/sasl/jaas.ts';

@@ -45,7 +45,7 @@ function onReplicated(follower: number): void {
 createServer({ pauseOnConnect: true, noDelay: true }, (accepted) => {
   // Only a new socket can read into a given buffer, so it takes over the handle of the accepted one.
   const options = { handle: handleOf(accepted), onread: reader((type) => onRequest(type, socket)) };
-  const socket: Socket = new Socket(options as SocketConstructorOpts).on('error', () => undefined).resume();
+  const socket: Socket = new Socket(options as unknown as SocketConstructorOpts).on('error', () => undefined).resume();
 }).listen(port, '127.0.0.1');
 
 const followers = await Promise.all(

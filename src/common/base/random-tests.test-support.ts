@@ -2,7 +2,7 @@
  * Seeds for randomized tests. `npm test` runs a few fixed seeds, and `npm run test:simulation` runs the same tests with
  * many more. With SLUICE_SEED=n, both start at seed n, which reproduces a failure.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { systemRandom } from './random.ts';
 
 const configuredSeed = process.env['SLUICE_SEED'];

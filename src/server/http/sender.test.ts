@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { isIP } from 'node:net';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TrustedProxies } from './sender.ts';
 
 const proxies = new TrustedProxies(['10.0.0.1', '10.1.0.0/16', 'fd00::/8']);

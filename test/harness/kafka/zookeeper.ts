@@ -238,7 +238,7 @@ function fourLetterCommand(host: string, port: number, command: string): Promise
     };
     socket.setTimeout(PROBE_TIMEOUT_MS, finish);
     socket.on('connect', () => socket.write(command));
-    socket.on('data', (chunk) => chunks.push(chunk));
+    socket.on('data', (chunk: Buffer) => chunks.push(chunk));
     socket.on('error', finish);
     socket.on('end', finish);
   });

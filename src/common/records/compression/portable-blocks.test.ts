@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as lz4 from 'lz4-napi';
 import * as snappy from 'snappy';
 import { portableLz4, portableSnappy } from './portable-blocks.ts';

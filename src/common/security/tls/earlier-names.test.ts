@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AclAuthorizer } from '../acl-authorizer.ts';
 import { matchesHost } from '../acl-hosts.ts';
 import { PatternType, Permission, ResourceType } from '../acl-types.ts';

@@ -5,7 +5,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { makeTemporaryDirectory } from '../../../server/system/files/temporary-directory.ts';
 import { mapPrincipal, parseMappingRules } from './principal-mapping.ts';
 import { readKeyStore, readTrustStore } from './stores.ts';

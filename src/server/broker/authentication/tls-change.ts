@@ -3,7 +3,7 @@
  * unknown here, so, as in Kafka, this node's previous settings stand in for them.
  */
 import type { X509Certificate } from 'node:crypto';
-import { Duplex, PassThrough } from 'node:stream';
+import { duplexPair } from 'node:stream';
 import { type ConnectionOptions, connect, type TlsOptions } from 'node:tls';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
@@ -46,11 +46,9 @@ function namesOf({ subjectAltName }: X509Certificate): string[] {
 
 /** Performs a TLS handshake in memory. Resolves to the server's certificate if both sides accept each other. */
 function shakeHands(clientOptions: ConnectionOptions, serverOptions: TlsOptions): Promise<X509Certificate> {
-  const [up, down] = [new PassThrough(), new PassThrough()];
-  const clientEnd = Duplex.from({ readable: down, writable: up });
-  const serverEnd = Duplex.from({ readable: up, writable: down });
+  const [clientEnd, serverEnd] = duplexPair();
   return new Promise<X509Certificate>((resolve, reject) => {
-    for (const stream of [up, down, clientEnd, serverEnd]) stream.on('error', reject);
+    for (const stream of [clientEnd, serverEnd]) stream.on('error', reject);
     const server = createTlsServer(serverOptions);
     server.on('tlsClientError', (error, socket) => reject(socket.authorizationError ?? error));
     // With TLS 1.3, the client finishes its handshake before the server verifies the client certificate.

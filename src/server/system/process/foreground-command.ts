@@ -1,7 +1,9 @@
 /** Runs another program in the foreground, forwarding the standard streams, signals and exit code. */
-import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
+// On Windows, commands such as npm and mvn are batch files, which Node's own `spawn` neither finds nor starts.
+import { spawn } from 'cross-spawn';
 
 const SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'];
 /** A terminal sends these to the program too. A second Ctrl-C would interrupt its cleanup. */
@@ -21,11 +23,10 @@ export class ForegroundCommand {
   }
 
   /** Resolves to the exit code, as a shell reports it. After a signal, the program does not start. Rejects if it cannot start. */
-  async run(program: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
-    const start = await launcherOf(program, env);
+  run(program: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
     return new Promise((resolve, reject) => {
       if (this.#earlySignal !== undefined) return resolve(exitCodeOf(this.#earlySignal));
-      const child = start(program, args, { env, stdio: 'inherit' });
+      const child = spawn(program, args, { env, stdio: 'inherit' });
       this.#child = child;
       // If the program is running, the error can only be a failure to signal it.
       child.on('error', (error) => child.pid === undefined && reject(error));
@@ -45,17 +46,6 @@ export class ForegroundCommand {
 
   /** If this process crashes. */
   readonly #onExit = (): void => void this.#child?.kill('SIGTERM');
-}
-
-type Launcher = (program: string, args: readonly string[], options: SpawnOptions) => ChildProcess;
-
-/** On Windows, commands such as npm and mvn are batch files, which Node neither finds nor starts. */
-async function launcherOf(program: string, env: NodeJS.ProcessEnv): Promise<Launcher> {
-  if (process.platform !== 'win32') return spawn;
-  const { default: crossSpawn } = await import('cross-spawn');
-  const { _parse } = crossSpawn as unknown as { _parse(...call: Parameters<Launcher>): { readonly file?: string } };
-  // cross-spawn would pass a missing program to cmd.exe, whose exit code does not reliably show that. Node reports ENOENT.
-  return _parse(program, [], { env }).file === undefined ? spawn : crossSpawn;
 }
 
 function exitCodeOf(signal: NodeJS.Signals): number {

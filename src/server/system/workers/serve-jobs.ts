@@ -76,7 +76,7 @@ async function ask<Response>(job: number, input: unknown): Promise<Response> {
   return outputOf(outcome) as Response;
 }
 
-function send(message: FromWorker, transfer?: ArrayBuffer[]): void {
+function send(message: FromWorker, transfer: ArrayBuffer[] = []): void {
   if (parentPort === null) process.send!(message);
   else parentPort.postMessage(message, transfer);
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { atDepth, freshSeed } from '../../../common/base/random-tests.test-support.ts';
 import { EquivalentRequests } from '../faults/equivalent-requests.ts';
 import { RequestReader } from './request-reader.ts';

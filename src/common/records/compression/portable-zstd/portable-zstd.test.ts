@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { Decoder, Encoder } from '@toondepauw/node-zstd';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CorruptRecords } from '../../corrupt-records.ts';
 import { compressFrame } from './compress.ts';
 import { decompressFrame } from './decompress.ts';
