@@ -68,13 +68,13 @@ retry() { # retry COMMAND... : tries three times, and prints only the last failu
   return 1
 }
 
-tests() { # tests ARGUMENT... : runs tests without rebuilding
-  SLUICE_TEST_BUILD=no node dist/scripts/test-runner/run-tests.js "$@"
+tests() { # tests ARGUMENT... : runs tests that start the CLI from the bundle
+  SLUICE_TEST_CLI=bundle node scripts/test.ts "$@"
 }
 
 prepare() { # prepare SUITE... : downloads and builds the suites' dependencies
   local suite
-  for suite; do step "$suite, programs" retry node "dist/test/$suite/prepare.js"; done
+  for suite; do step "$suite, programs" retry node "test/$suite/prepare.ts"; done
 }
 
 check_python() { # only the download is retried
@@ -82,7 +82,7 @@ check_python() { # only the download is retried
 }
 
 build_site() { # only the download is retried
-  retry node scripts/install-tools.js site && node_modules/.bin/tsc -p site && npm run -s docs:build
+  retry node scripts/install-tools.ts site && node_modules/.bin/tsc -p site && npm run -s docs:build
 }
 
 system_packages() { # system_packages PACKAGE... : installs these and any missing test dependencies

@@ -1,12 +1,10 @@
-/**
- * Implements `npm run build`: builds the package unless it is up to date. With `--compile`, it also compiles the tests,
- * scripts and benchmarks. Written in JavaScript so that Node 20 can run it in a fresh clone.
- */
+/** Implements `npm run build`: builds the package unless it is up to date. */
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { compileChanged, compileProgram, filesBelow, manifest, root, stampOf } from './compile.js';
+
+const root = join(import.meta.dirname, '..');
+const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
 const PROGRAM = ['scripts/build', 'scripts/source-files.ts'];
 /** The bundles contain the installed versions of packages. After a pull, those differ from package-lock.json until `npm install`. */
@@ -23,13 +21,25 @@ const inputs = digestOf(sources, (path) => readFileSync(join(root, path)));
 const state = () => `${process.version} ${inputs} ${digestOf(OUTPUTS.flatMap(filesBelow), stampOf)}\n`;
 
 if (!existsSync(statePath) || readFileSync(statePath, 'utf8') !== state()) {
-  await import(pathToFileURL(compileProgram('scripts/build/main.ts')).href);
+  await import('./build/main.ts');
   writeFileSync(statePath, state());
 }
-if (process.argv.includes('--compile')) compileChanged();
 
 function digestOf(paths, contentOf) {
   const hash = createHash('sha256');
   for (const path of paths) hash.update(`\0${path}\0`).update(contentOf(path) ?? '');
   return hash.digest('hex');
+}
+
+function stampOf(path) {
+  const stats = statSync(join(root, path), { throwIfNoEntry: false });
+  return stats && `${stats.mtimeMs}-${stats.size}`;
+}
+
+/** Lists the files in a directory, or returns the path itself if it is a file. Paths are relative to the repository. */
+function filesBelow(path) {
+  if (!statSync(join(root, path), { throwIfNoEntry: false })?.isDirectory()) return [path];
+  return readdirSync(join(root, path), { withFileTypes: true })
+    .filter(({ name }) => !name.startsWith('.'))
+    .flatMap((entry) => (entry.isDirectory() ? filesBelow(`${path}/${entry.name}`) : `${path}/${entry.name}`));
 }

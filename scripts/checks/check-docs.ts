@@ -13,7 +13,7 @@ import { checkReadmeResults } from './readme-results.ts';
 
 const SKIPPED_FOLDERS: ReadonlySet<string> = new Set(['node_modules', 'dist', '.git']);
 const LINK = /\]\(([^)\s]+)\)/g;
-const COMPILED_PROGRAM = /\bnode dist\/([\w./-]+)\.js\b/g;
+const PROGRAM = /\bnode ((?:test|scripts|bench)\/[\w./-]+\.ts)\b/g;
 const MIN_LINKS = 40;
 const MIN_PATHS = 500;
 const MIN_MESSAGES = 30;
@@ -73,8 +73,8 @@ function checkPaths(files: readonly string[], found: CheckResult): void {
   const index = new PathIndex(names);
   for (const name of names.filter(canNamePaths)) {
     const text = readFileSync(join(projectRoot, name), 'utf8');
-    const programs = Array.from(text.matchAll(COMPILED_PROGRAM), ([, program]) => `${program}.ts`);
-    for (const path of [...pathsIn(name, text), ...programs.filter((each) => !/NAME|PATH|^bundle\//.test(each))]) {
+    const programs = Array.from(text.matchAll(PROGRAM), ([, program]) => program!);
+    for (const path of [...pathsIn(name, text), ...programs.filter((each) => !/NAME|PATH/.test(each))]) {
       found.paths++;
       if (!index.has(path, name)) found.problems.push(`${name}: no ${path}`);
     }

@@ -32,7 +32,7 @@ test('.ci/nightly installs the prerequisites of the selected part, and exits wit
 }, () => {
   assert.match(
     nightly('--dry-run', 'compat').stdout,
-    /^system_packages\n.*npm ci.*\nnpm run -s compile\n.*compat\/prepare\.js\ntests compat\n(tests test\/compat\/.*\n)*$/,
+    /^system_packages\n.*npm ci.*\n.*compat\/prepare\.ts\ntests compat\n(tests test\/compat\/.*\n)*$/,
   );
   const { status, stdout } = nightly('--dry-run', 'compat', 'clustr');
   assert.deepEqual([status, stdout], [2, '']);

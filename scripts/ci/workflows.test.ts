@@ -85,14 +85,10 @@ test('Windows jobs set their shell explicitly, because the default is PowerShell
 });
 
 test('the files, npm scripts and suites referenced by the workflows and .ci exist', () => {
-  const paths = matches(
-    ALL,
-    /(?<=[\s'"(=]|\.\/)((?:dist\/)?(?:scripts|test|src|bench|\.ci|\.github)\/[\w./-]*\w)(?=[\s'")])/g,
-  );
-  const sources = paths.map((path) => path.replace(/^dist\/(.*)\.js$/, '$1.ts'));
+  const paths = matches(ALL, /(?<=[\s'"(=]|\.\/)((?:scripts|test|src|bench|\.ci|\.github)\/[\w./-]*\w)(?=[\s'")])/g);
   const prepared = matches(ALL, /^ *prepare ([a-z ]+)$/gm).flatMap((suites) => suites.split(' '));
-  assert.ok(sources.length > 10 && prepared.length > 3);
-  for (const path of [...sources, ...prepared.map((suite) => `test/${suite}/prepare.ts`)])
+  assert.ok(paths.length > 10 && prepared.length > 3);
+  for (const path of [...paths, ...prepared.map((suite) => `test/${suite}/prepare.ts`)])
     assert.ok(existsSync(join(projectRoot, path)), path);
   const { scripts } = JSON.parse(read('package.json'));
   for (const name of matches(ALL, /npm run (?:-s )?([\w:]+)/g)) assert.ok(name in scripts, name);

@@ -3,12 +3,8 @@
  * nothing and report each file that is out of date.
  */
 import { readdirSync } from 'node:fs';
-import { extname } from 'node:path';
 
-const extension = extname(import.meta.filename);
-const generators = readdirSync(import.meta.dirname).filter(
-  (name) => name.startsWith('write-') && name.endsWith(extension),
-);
+const generators = readdirSync(import.meta.dirname).filter((name) => name.startsWith('write-') && name.endsWith('.ts'));
 for (const name of generators.sort()) {
   try {
     await import(`./${name}`);

@@ -1,17 +1,18 @@
-/** Runs one compiled test file until it ends, a test fails or time runs out. */
+/** Runs one test file until it ends, a test fails or time runs out. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { FROM_SOURCE } from '../../test/harness/system/paths.ts';
 import { SHORT_FORMS } from '../test-runner/slow-tests.ts';
-import { environmentFor, FORCE_EXIT, GARBAGE_COLLECTION, LATE_OPTIMIZATION } from '../test-runner/test-process.ts';
+import { environmentFor, FORCE_EXIT, GARBAGE_COLLECTION } from '../test-runner/test-process.ts';
 import { SUITES, type TestFile } from '../test-runner/test-selection.ts';
 
 export type Outcome = 'passed' | 'failed' | 'timed out';
 
 export interface RunOptions {
-  /** The root of the compiled copy of the repository. */
+  /** The root of the instrumented copy of the repository. */
   readonly directory: string;
   readonly env: NodeJS.ProcessEnv;
   readonly stop: AbortSignal;
@@ -53,9 +54,8 @@ export async function runTestFile(file: TestFile, { directory, env, stop, timeou
 
 /** Going through the test runner doubles the cost of a typical file, so only files that need its sandbox do. */
 function nodeArguments({ path, suite }: TestFile, directory: string): string[] {
-  if (SUITES[suite].isolation === 'sandbox') return ['dist/scripts/test-runner/run-tests.js', path];
-  const compiled = join(directory, 'dist', path.replace(/ts$/, 'js'));
-  return [...GARBAGE_COLLECTION, ...LATE_OPTIMIZATION, FORCE_EXIT, '--test-reporter=spec', compiled];
+  if (SUITES[suite].isolation === 'sandbox') return ['scripts/test-runner/run-tests.ts', path];
+  return [...GARBAGE_COLLECTION, FROM_SOURCE, FORCE_EXIT, '--test-reporter=spec', join(directory, path)];
 }
 
 function killGroup(leader: number): void {

@@ -52,7 +52,7 @@ export class Workspace {
     for (const path of repositoryFiles()) cpSync(join(projectRoot, path), join(directory, path));
     for (const [path, text] of sources) writeFileSync(join(directory, path), text);
     symlinkSync(join(projectRoot, 'node_modules'), join(directory, 'node_modules'));
-    execFileSync(process.execPath, ['scripts/build.js', '--compile'], { cwd: directory, stdio: 'inherit' });
+    execFileSync(process.execPath, ['scripts/build.js'], { cwd: directory, stdio: 'inherit' });
     writeFileSync(stamp, fingerprint);
   }
 

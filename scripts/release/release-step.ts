@@ -21,7 +21,7 @@ import {
 } from 'node:fs';
 import { basename, join } from 'node:path';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
-import { builtPath, projectRoot } from '../../test/harness/system/paths.ts';
+import { codePath, projectRoot } from '../../test/harness/system/paths.ts';
 import { packageNames } from '../build/packages.ts';
 import { runAsProgram } from '../run-as-program.ts';
 import { lookUpTarball, publishEach, publishTarball } from './publish.ts';
@@ -51,7 +51,7 @@ const STEPS: Readonly<Record<string, Step>> = {
 
   async wheel(scratch) {
     runInTerminal(projectRoot, process.execPath, [
-      builtPath('scripts/release/build-archive.js'),
+      codePath('scripts/release/build-archive.ts'),
       '--wheel',
       '--out',
       emptyOutput('wheels'),

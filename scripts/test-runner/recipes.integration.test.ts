@@ -11,12 +11,11 @@ import { blocksOf } from '../../test/harness/manual/blocks.ts';
 import { projectRoot } from '../../test/harness/system/paths.ts';
 
 const recipes = blocksOf('internals/running-tests.md', 'Run tests')[0]!.split('\n');
-const RUNS_SOURCES = Number.parseInt(process.versions.node, 10) >= 24;
 
 /** Starts a shell command, which ends with the test. By default it does not build, because other tests use the build. */
-function start(t: TestContext, command: string, cwd = projectRoot, variables: NodeJS.ProcessEnv = {}) {
+function start(t: TestContext, command: string, cwd = projectRoot) {
   const { NODE_TEST_CONTEXT: _, ...inherited } = process.env;
-  const env = { ...inherited, NO_COLOR: '1', SLUICE_TEST_BUILD: 'no', NODE_OPTIONS: '--inspect-port=0', ...variables };
+  const env = { ...inherited, NO_COLOR: '1', SLUICE_TEST_BUILD: 'no', NODE_OPTIONS: '--inspect-port=0' };
   const child = spawn(command, { cwd, env, shell: true, detached: true });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
@@ -40,31 +39,15 @@ function start(t: TestContext, command: string, cwd = projectRoot, variables: No
   };
 }
 
-/** A project with the real scripts/test.js, in which the compiler and both forms of the runner only print their names. */
+/** A project with the real scripts/test.ts, in which the runner only prints its arguments. */
 function smallProject(t: TestContext): string {
   const root = makeTemporaryDirectory('sluice-recipes');
-  for (const folder of [
-    'src/server/controller',
-    'test',
-    'bench',
-    'examples',
-    'docs',
-    'scripts/test-runner',
-    'dist/scripts/test-runner',
-  ])
+  for (const folder of ['src/server/controller', 'test', 'bench', 'examples', 'docs', 'scripts/test-runner'])
     mkdirSync(join(root, folder), { recursive: true });
-  cpSync(join(projectRoot, 'scripts', 'test.js'), join(root, 'scripts', 'test.js'));
-  const scripts = { test: 'node scripts/test.js' };
-  writeFileSync(join(root, 'scripts', 'compile.js'), "export const compileChanged = () => console.log('built');");
+  cpSync(join(projectRoot, 'scripts', 'test.ts'), join(root, 'scripts', 'test.ts'));
+  const scripts = { test: 'node scripts/test.ts' };
   writeFileSync(join(root, 'package.json'), JSON.stringify({ type: 'module', scripts }));
-  writeFileSync(
-    join(root, 'scripts', 'test-runner', 'run-tests.ts'),
-    "console.log('source', ...process.argv.slice(2));",
-  );
-  writeFileSync(
-    join(root, 'dist', 'scripts', 'test-runner', 'run-tests.js'),
-    "console.log('compiled', ...process.argv.slice(2));",
-  );
+  writeFileSync(join(root, 'scripts', 'test-runner', 'run-tests.ts'), "console.log('runs', ...process.argv.slice(2));");
   t.after(() => rmSync(root, { recursive: true, force: true }));
   return root;
 }
@@ -74,9 +57,9 @@ describe('the test commands in docs/internals/running-tests.md', {
 }, () => {
   const [file = '', name = '', list = '', watch = '', coverage = '', inspect = '', ...slow] = recipes;
 
-  test('run one file, from source if Node can', async (t) => {
+  test('run one file', async (t) => {
     const output = await start(t, file).succeeds();
-    assert.match(output, RUNS_SOURCES ? /unit: 1 source file/ : /unit: 1 compiled file/);
+    assert.match(output, /unit: 1 file/);
     assert.ok(output.match(/✔/g)!.length > 2, output);
   });
 
@@ -91,12 +74,12 @@ describe('the test commands in docs/internals/running-tests.md', {
     assert.doesNotMatch(output, /^src\/server\/controller\/placement/m);
   });
 
-  test('rerun each time an editor replaces a file, and compile only if Node requires it', async (t) => {
+  test('rerun each time an editor replaces a file', async (t) => {
     const root = smallProject(t);
-    const watching = start(t, watch, root, { SLUICE_TEST_BUILD: undefined });
-    const run = `${RUNS_SOURCES ? 'source' : 'built\ncompiled'} \\S+\\.test\\.ts\nrun-tests: waiting for changes\n`;
+    const watching = start(t, watch, root);
+    const run = 'runs \\S+\\.test\\.ts\nrun-tests: waiting for changes\n';
     for (let runs = 1; runs <= 3; runs++) {
-      await watching.prints(new RegExp(`(?<!built\n)^(${run}){${runs}}`, 'm'));
+      await watching.prints(new RegExp(`^(${run}){${runs}}`, 'm'));
       writeFileSync(join(root, 'saved'), '');
       renameSync(join(root, 'saved'), join(root, 'src', 'server', 'controller', 'placement.ts'));
     }

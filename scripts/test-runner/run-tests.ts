@@ -1,17 +1,14 @@
-/**
- * Runs tests; `npm test` calls it through test.js. It builds the package if a selected test needs that. The source of this file
- * runs the sources, except after a build: then it hands over to its compiled form, which runs the compiled tests.
- */
+/** Runs tests from their sources; `npm test` calls it through test.ts. It builds the package if a selected test needs that. */
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { extname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { builtPath, cacheDirectory, codePath, isSource, projectRoot } from '../../test/harness/system/paths.ts';
+import { codePath, FROM_SOURCE, projectRoot } from '../../test/harness/system/paths.ts';
 import { runCommand, runInSandbox } from '../../test/harness/system/sandbox.ts';
 import type { SharedProcessOptions } from './shared-process.ts';
 import { expectedSeconds, FILES_AT_ONCE, longestFirst, maxSeconds, SHORT_FORMS } from './slow-tests.ts';
-import { environmentFor, FORCE_EXIT, GARBAGE_COLLECTION, LATE_OPTIMIZATION } from './test-process.ts';
+import { environmentFor, FORCE_EXIT, GARBAGE_COLLECTION } from './test-process.ts';
 import { needsBuild, SUITES, type Suite, selectTests, type TestFile, UsageError } from './test-selection.ts';
 import { remainingAfter, runSideBySide, runTimedFiles, type TimedFile } from './timed-files.ts';
 
@@ -75,15 +72,15 @@ async function main(): Promise<number> {
     return 0;
   }
   if (values.inspect && files.length > 1) throw new UsageError(`--inspect takes one test file, not ${files.length}`);
-  if (process.env['SLUICE_TEST_BUILD'] !== 'no' && needsBuild(files, projectRoot, isSource)) {
-    const status = await runCommand([process.execPath, join(projectRoot, 'scripts', 'build.js'), '--compile']);
+  const usesBuild = process.env['SLUICE_TEST_CLI'] === 'bundle' || needsBuild(files, projectRoot);
+  // The bundle starts in a fraction of the time, but coverage cannot be collected from it.
+  process.env['SLUICE_TEST_CLI'] ??= usesBuild && !values.coverage ? 'bundle' : 'source';
+  if (usesBuild && process.env['SLUICE_TEST_BUILD'] !== 'no') {
+    const status = await runCommand([process.execPath, codePath('scripts/build.js')]);
     if (status !== 0) return status;
     // A test that starts this runner must not replace the build that others use.
     process.env['SLUICE_TEST_BUILD'] = 'no';
-    if (isSource)
-      return runCommand([process.execPath, builtPath('scripts/test-runner/run-tests.js'), ...process.argv.slice(2)]);
   }
-  if (isSource) prepareSources(values.coverage === true);
   const pattern = values.name?.[0];
   if (values.inspect) return inspect(files[0]!, pattern);
   const singly = isShort || log ? { isShort, log: log && resolve(cwd, log) } : undefined;
@@ -94,18 +91,10 @@ async function main(): Promise<number> {
   return values.coverage ? withCoverage(run) : run();
 }
 
-/** Sets variables, because the processes that tests start need the same. */
-function prepareSources(measuresCoverage: boolean): void {
-  // With this condition, package.json resolves imports of `sluice` to src/.
-  process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} --conditions=sluice-source`;
-  // Stripping the types is most of the start time of a process. Cached code makes coverage less precise.
-  if (!measuresCoverage) process.env['NODE_COMPILE_CACHE'] ??= join(cacheDirectory(), 'compile-cache');
-}
-
 /** Runs the file without Node's test runner, which would start it in another process and limit its time. */
 function inspect({ path, suite }: TestFile, pattern: string | undefined): Promise<number> {
   const names = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
-  const command = [process.execPath, '--inspect-brk', '--enable-source-maps', ...names, codePath(path)];
+  const command = [process.execPath, '--inspect-brk', FROM_SOURCE, ...names, codePath(path)];
   return runCommand(command, { cwd: projectRoot, env: environmentFor(SUITES[suite].isolation) });
 }
 
@@ -117,7 +106,7 @@ async function withCoverage(run: () => Promise<number>): Promise<number> {
     const exitCode = await run();
     delete process.env['NODE_V8_COVERAGE'];
     const c8 = [process.execPath, join(projectRoot, 'node_modules', 'c8', 'bin', 'c8.js'), 'report', '--merge-async'];
-    const files = [`--include=${isSource ? '' : 'dist/'}src/**`, '--exclude=**/*.test{,-support}.*'];
+    const files = ['--include=src/**', '--exclude=**/*.test{,-support}.*'];
     const reports = ['text-summary', 'lcov'].map((name) => `--reporter=${name}`);
     const folders = [`--temp-directory=${directory}`, '--reports-dir=dist/coverage'];
     const reportCode = await runCommand([...c8, ...files, ...reports, ...folders], { cwd: projectRoot });
@@ -164,7 +153,7 @@ async function runFiles(
       if (stop.signal.aborted) return exitCode || 1;
       const suites = [...new Set(group.map(({ suite }) => suite))];
       const noun = group.length === 1 ? 'file' : 'files';
-      console.log(`run-tests: ${suites.join(', ')}: ${group.length} ${isSource ? 'source' : 'compiled'} ${noun}`);
+      console.log(`run-tests: ${suites.join(', ')}: ${group.length} ${noun}`);
       const paths = group.map(({ path }) => path);
       exitCode = (await runGroup(paths, SUITES[suites[0]!], run)) || exitCode;
     }
@@ -200,7 +189,7 @@ function runSingly(files: readonly TestFile[], { isShort, log }: SingleFiles, { 
 }
 
 function testRunner(flags: readonly string[]): string[] {
-  return [process.execPath, ...GARBAGE_COLLECTION, '--enable-source-maps', '--test', ...flags];
+  return [process.execPath, ...GARBAGE_COLLECTION, FROM_SOURCE, '--test', ...flags];
 }
 
 /** Suites that run in the same way form one group, so that no core idles between them. */
@@ -214,10 +203,7 @@ async function runGroup(paths: readonly string[], { isolation, concurrency }: Su
   const options = { cwd: projectRoot, env: environmentFor(isolation) };
   const parallel = `--test-concurrency=${concurrency}`;
   if (isolation === 'shared')
-    return runCommand(
-      [...node, ...LATE_OPTIMIZATION, parallel, ...writeEntries(paths, concurrency, run.directory)],
-      options,
-    );
+    return runCommand([...node, parallel, ...writeEntries(paths, concurrency, run.directory)], options);
   node.push(FORCE_EXIT);
   if (isolation === 'process') return runCommand([...node, parallel, ...paths.map(codePath)], options);
   const files = paths.map((path) => ({ path }));
@@ -234,13 +220,13 @@ async function runGroup(paths: readonly string[], { isolation, concurrency }: Su
 function writeEntries(paths: readonly string[], processes: number, directory: string): string[] {
   return dealOut(paths, processes).map((own, index) => {
     const entry = join(directory, `process-${index + 1}.mjs`);
-    writeFileSync(entry, sharedEntry(own.map(codePath), { root: codePath('.') }));
+    writeFileSync(entry, sharedEntry(own.map(codePath), { root: projectRoot }));
     return entry;
   });
 }
 
 function moduleUrl(name: string): string {
-  return pathToFileURL(join(import.meta.dirname, `${name}${extname(import.meta.filename)}`)).href;
+  return pathToFileURL(join(import.meta.dirname, `${name}.ts`)).href;
 }
 
 /** A module that runs several test files in one process. */

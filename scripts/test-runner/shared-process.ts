@@ -10,15 +10,11 @@ import { relative } from 'node:path';
 import { after, before, beforeEach, describe } from 'node:test';
 import timers from 'node:timers';
 import { pathToFileURL } from 'node:url';
-import { isSource } from '../../test/harness/system/paths.ts';
 import { OpenResources } from './open-resources.ts';
 import { stopTracking } from './test-tracking.ts';
 
-/**
- * If no test begins for this long, a test or hook hangs, even on a slow machine. A file may take any time. From source, each
- * process that a test starts needs longer.
- */
-const HANG_MS = isSource ? 540_000 : 180_000;
+/** If no test begins for this long, a test or hook hangs, even on a slow machine. A file may take any time. */
+const HANG_MS = 540_000;
 /** The time in which a process must end after its last test. */
 const LEFT_OPEN_MS = 10_000;
 /** Tests may mock the timers. */

@@ -1,5 +1,7 @@
 /** The Node options and the environment of a process that runs tests. */
 import { devNull } from 'node:os';
+import { join } from 'node:path';
+import { cacheDirectory } from '../../test/harness/system/paths.ts';
 import type { Suite } from './test-selection.ts';
 
 /**
@@ -13,18 +15,15 @@ export const GARBAGE_COLLECTION: readonly string[] = [
   '--single-threaded-gc',
 ];
 
-/** Most code of short tests is done before optimizing it pays. This saves a ninth of the CPU time; only Node 20 has the option. */
-export const LATE_OPTIMIZATION: readonly string[] = process.versions.node.startsWith('20.')
-  ? ['--interrupt-budget=1000000']
-  : [];
-
 /** A test that fails can leave a connection open, which would keep its process alive. */
 export const FORCE_EXIT = '--test-force-exit';
 
 /** Random tests use many more seeds outside the quick suites. */
 export function environmentFor(isolation: Suite['isolation']): NodeJS.ProcessEnv {
-  // No test may find the AWS account of this machine, or ask its metadata service.
   const env = {
+    // Stripping the types is most of the start time of a process. Cached code makes coverage less precise.
+    NODE_COMPILE_CACHE: process.env['NODE_V8_COVERAGE'] ? undefined : join(cacheDirectory(), 'compile-cache'),
+    // No test may find the AWS account of this machine, or ask its metadata service.
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('AWS_'))),
     AWS_EC2_METADATA_DISABLED: 'true',
     AWS_CONFIG_FILE: devNull,

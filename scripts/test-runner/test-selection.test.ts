@@ -9,7 +9,7 @@ import { needsBuild, selectTests } from './test-selection.ts';
 const root = mkdtempSync(join(tmpdir(), 'sluice-selection-'));
 after(() => rmSync(root, { recursive: true }));
 for (const [path, text] of Object.entries({
-  'dist/src/a/removed.test.js': '',
+  'dist/built.test.ts': '',
   'scripts/z.test.ts': '',
   'src/a/x.ts': '',
   'src/a/x.test.ts': '',
@@ -93,13 +93,10 @@ test('a test needs the build because of its suite, or because it reads built fil
 });
 
 test('a test needs the build if its helpers do, but not just to run the CLI from source', () => {
-  const needs = (path: string) =>
-    [true, false].map((isSource) =>
-      needsBuild(selectTests({ include: [path], root: projectRoot }), projectRoot, isSource),
-    );
-  assert.deepEqual(needs('integration/packaging/packages'), [true, true]);
-  assert.deepEqual(needs('integration/cli/demo'), [false, true]);
-  assert.deepEqual(needs('src/server/controller'), [false, false]);
+  const needs = (path: string) => needsBuild(selectTests({ include: [path], root: projectRoot }), projectRoot);
+  assert.equal(needs('integration/packaging/packages'), true);
+  assert.equal(needs('integration/cli/demo'), false);
+  assert.equal(needs('src/server/controller'), false);
 });
 
 test("a file's suffix determines whether it runs by default", (context) => {

@@ -1,4 +1,4 @@
-/** Turns suites, folders and files into a list of test files. It reads only the sources, so stale output is never run. */
+/** Turns suites, folders and files into a list of test files. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix, resolve, sep } from 'node:path';
 import { CORE } from './test-lists.ts';
@@ -48,7 +48,7 @@ const RANDOM_TESTS = /\/random-tests\.test-support\.ts';$/m;
 /** A test in any suite that reads the output of the build imports this function, itself or through a helper. */
 const BUILT_PATH = /^import \{[^}]*\bbuiltPath\b/m;
 const RELATIVE_IMPORTS = /^(?!import type).* from '(\..*\.ts)';$/gm;
-/** Compiled tests start the built command, which takes a fraction of the time. From source, they start its source. */
+/** This helper needs no build, because it can start the command from source. */
 const STARTS_COMMAND = 'test/harness/sluice/sluice-process.ts';
 
 export interface TestFile {
@@ -108,11 +108,11 @@ export function selectTests({ include, exclude = [], root, cwd = root }: Selecti
   return remaining;
 }
 
-export function needsBuild(files: readonly TestFile[], root: string, isSource: boolean): boolean {
+export function needsBuild(files: readonly TestFile[], root: string): boolean {
   if (files.some(({ suite }) => SUITES[suite].needsBuild)) return true;
   const paths = new Set(files.map(({ path }) => path));
   for (const path of paths) {
-    if ((isSource && path === STARTS_COMMAND) || !existsSync(join(root, path))) continue;
+    if (path === STARTS_COMMAND || !existsSync(join(root, path))) continue;
     const text = readFileSync(join(root, path), 'utf8');
     if (BUILT_PATH.test(text)) return true;
     for (const [, specifier] of text.matchAll(RELATIVE_IMPORTS)) {

@@ -1,6 +1,6 @@
 /**
  * Updates test-durations.json from the output of `.ci/run` or the log of `npm test -- --short`, and drops files
- * that are gone. Run: node dist/scripts/test-runner/write-test-durations.js LOG...
+ * that are gone. Run: node scripts/test-runner/write-test-durations.ts LOG...
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { DURATIONS, DURATIONS_FILE, nameOf, slowFiles } from './slow-tests.ts';

@@ -1,6 +1,6 @@
 /**
  * Builds the clients of the cluster tests before the tests run in a sandbox without internet access, and prints what is
- * missing. With CI=true, a missing program is an error. Run: node dist/test/cluster/prepare.js
+ * missing. With CI=true, a missing program is an error. Run: node test/cluster/prepare.ts
  */
 import { layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
 import { migrationsUnderTest } from '../harness/cluster/migrations.ts';

@@ -1,6 +1,6 @@
 /**
  * Downloads and builds all clients for the compatibility tests, and lists those that are not available. With CI=true it then
- * fails. Run: node dist/test/compat/prepare.js
+ * fails. Run: node test/compat/prepare.ts
  */
 import { findConnect } from '../ecosystem/connect/connect-worker.ts';
 import { runAll } from '../harness/clients/client.ts';

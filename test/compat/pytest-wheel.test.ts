@@ -7,7 +7,7 @@ import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-
 import { until } from '../../src/testing/until.ts';
 import { blocksOf } from '../harness/manual/blocks.ts';
 import { findPythonWheels, PYTHON_REQUIREMENTS } from '../harness/system/example-dependencies.ts';
-import { builtPath, clientsDirectory, projectRoot } from '../harness/system/paths.ts';
+import { clientsDirectory, codePath, projectRoot } from '../harness/system/paths.ts';
 import { findPostgres, startPostgres } from '../harness/system/postgres.ts';
 import { runProgram, runSuccessfully } from '../harness/system/program.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
@@ -137,7 +137,7 @@ async function install(wheels: string): Promise<void> {
   const options = { workingDirectory: home, timeoutMs: TIMEOUT_MS };
   await runSuccessfully(
     process.execPath,
-    [builtPath('scripts/release/build-archive.js'), flag, '--out', 'dist/packages', ...NODE_LICENSE_FLAGS],
+    [codePath('scripts/release/build-archive.ts'), flag, '--out', 'dist/packages', ...NODE_LICENSE_FLAGS],
     options,
   );
   await runSuccessfully('python3', ['-m', 'venv', 'venv'], options);

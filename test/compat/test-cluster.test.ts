@@ -10,7 +10,7 @@ import { blocksOf, findBlocks } from '../harness/manual/blocks.ts';
 import { MAIN } from '../harness/sluice/sluice-process.ts';
 import { findCondaProgram } from '../harness/system/conda-program.ts';
 import { examplePom, findJUnit } from '../harness/system/example-dependencies.ts';
-import { builtPath, clientsDirectory, projectRoot } from '../harness/system/paths.ts';
+import { clientsDirectory, codePath, projectRoot } from '../harness/system/paths.ts';
 import { findPostgres, startPostgres } from '../harness/system/postgres.ts';
 import { type ProgramOptions, runProgram, runSuccessfully } from '../harness/system/program.ts';
 import { compileJava, findFranzGo, findNodeClient, requireToolchain } from '../harness/system/toolchain.ts';
@@ -54,7 +54,7 @@ let installation: Promise<unknown> | undefined;
 /** Follows the guide. The tests have built already, and others use that build. */
 function installExtension(): Promise<unknown> {
   const [, flag] = /^npm run archive -- (\S+)/.exec(blocksOf('guides/testing.md', 'Java')[0]!)!;
-  const script = builtPath('scripts/release/build-archive.js');
+  const script = codePath('scripts/release/build-archive.ts');
   installation ??= runSuccessfully(process.execPath, [script, flag!, ...NODE_LICENSE_FLAGS], {
     timeoutMs: BUILD_TIMEOUT_MS,
   });
@@ -225,7 +225,7 @@ test('the Gradle snippet in the guide adds the extension and its broker to the t
 });
 
 test('without Maven, the build of the extension says what to install', async () => {
-  const args = [builtPath('scripts/release/build-archive.js'), '--maven'];
+  const args = [codePath('scripts/release/build-archive.ts'), '--maven'];
   const { exitCode, stderr } = await runProgram(process.execPath, args, { environment: { PATH: '' } });
   assert.equal(exitCode, 1);
   assert.match(stderr, /mvn is not on the PATH.*Install Maven/);

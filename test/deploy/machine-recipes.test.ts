@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { blocksOf } from '../harness/manual/blocks.ts';
-import { builtPath, projectRoot } from '../harness/system/paths.ts';
+import { codePath, projectRoot } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
 import { insideSandbox } from '../harness/system/sandbox.ts';
 
@@ -54,9 +54,9 @@ it('the archive runs without Node installed, under the systemd unit, and across 
   const { scripts } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
   assert.equal(
     scripts[/^npm run (\S+)/.exec(build!)![1]!],
-    'npm run -s compile && node dist/scripts/release/build-archive.js',
+    'node scripts/build.js && node scripts/release/build-archive.ts',
   );
-  await runSuccessfully(process.execPath, [builtPath('scripts/release/build-archive.js')], {
+  await runSuccessfully(process.execPath, [codePath('scripts/release/build-archive.ts')], {
     workingDirectory: directory,
   });
   const inBackground = (heading: string) => `${blocks(heading)[0]!.replace(/ *#.*/, '')} & main=$!`;

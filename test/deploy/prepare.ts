@@ -1,6 +1,6 @@
 /**
  * Installs the programs of these tests before the tests run in a sandbox without internet access, and prints what is
- * missing. With CI=true, a missing program is an error. Run: node dist/test/deploy/prepare.js
+ * missing. With CI=true, a missing program is an error. Run: node test/deploy/prepare.ts
  */
 import type { Available } from '../harness/system/toolchain.ts';
 import { findImageStore } from './image.ts';

@@ -1,7 +1,7 @@
 /**
  * Writes log-directory/kafka-4.3-transactions.json: the files of a partition that Apache Kafka wrote, with committed,
  * aborted and open transactions of its Java client over several segments, and what Kafka's APIs return for it.
- * Run by hand: node dist/test/golden/capture-transactions.js
+ * Run by hand: node test/golden/capture-transactions.ts
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,7 +2,7 @@
  * Writes `frames/<client>.json`, which `frames.test.ts` reads: requests of other projects' clients and Apache Kafka's
  * responses. A proxy between them records the frames.
  *
- * usage: node dist/test/golden/capture.js [CLIENT...]
+ * usage: node test/golden/capture.ts [CLIENT...]
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

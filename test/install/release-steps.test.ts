@@ -18,8 +18,12 @@ after(() => rmSync(output, { recursive: true, force: true }));
 
 async function step(parameters: readonly string[], variables = {}): Promise<void> {
   const environment = { SLUICE_RELEASE_DIRECTORY: output, NPM_TOKEN: '', PYPI_TOKEN: '', ...variables };
-  const command = [builtPath('scripts/release/release-step.js'), ...parameters];
-  const { exitCode, stdout, stderr } = await runProgram(process.execPath, command, { environment, timeoutMs: timeout });
+  const command = ['scripts/release/release-step.ts', ...parameters];
+  const { exitCode, stdout, stderr } = await runProgram(process.execPath, command, {
+    workingDirectory: builtPath('..'),
+    environment,
+    timeoutMs: timeout,
+  });
   if (exitCode !== 0) throw new Error(`${stdout}${stderr}`);
 }
 

@@ -1,7 +1,7 @@
 /**
  * Writes the data directories of this version, so that tests can open them with later versions.
  *
- * usage: node dist/test/released/capture-data.js FOLDER      at the released commit
+ * usage: node test/released/capture-data.ts FOLDER      at the released commit
  *
  * `single-broker.json.gz` has the directories of a broker after a clean shutdown, and `killed-broker.json.gz` a copy from
  * before it, as a kill -9 leaves them. `three-brokers.json.gz` has the directories of `sluice start --brokers 3`.

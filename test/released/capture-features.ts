@@ -1,7 +1,7 @@
 /**
  * Writes what queues, schemas, tiered storage and backups of this version store, so that tests can open it with later versions.
  *
- * usage: node dist/test/released/capture-features.js FOLDER      at the released commit
+ * usage: node test/released/capture-features.ts FOLDER      at the released commit
  *
  * `features.json.gz` has the folders `data` (after a kill -9), `bucket` and `backups`, and the time in `captured-at`.
  */

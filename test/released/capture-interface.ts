@@ -2,7 +2,7 @@
  * Writes the public interface of this version to `interface.json`: commands with their options, fields of the JSON output,
  * config names, API versions and exports. `interface.test.ts` compares the code with that snapshot.
  *
- * usage: node dist/test/released/capture-interface.js
+ * usage: node test/released/capture-interface.ts
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -2,7 +2,7 @@
  * Writes the data directories of brokers that were killed during a change of several files, and the records that the same
  * version still had after a restart. Tests open them with later versions.
  *
- * usage: node dist/test/released/capture-interrupted.js SLUICE FOLDER
+ * usage: node test/released/capture-interrupted.ts SLUICE FOLDER
  *
  * SLUICE is the file dist/bundle/cli/main.js of the released version, whose broker this program starts.
  */
@@ -88,7 +88,7 @@ async function change(client: Client, root: string): Promise<void> {
 }
 
 async function interrupt(main: string, root: string, { killedAfter, cleansLogs }: Interruption): Promise<void> {
-  const preload = pathToFileURL(join(import.meta.dirname, 'kill-after-rename.js')).href;
+  const preload = pathToFileURL(join(import.meta.dirname, 'kill-after-rename.ts')).href;
   const environment = { SLUICE_KILL_AFTER_RENAME: String(killedAfter), NODE_OPTIONS: `--import ${preload}` };
   const cleaning = {
     'log.cleaner.enable': 'true',

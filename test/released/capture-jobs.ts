@@ -1,7 +1,7 @@
 /**
  * Writes what jobs, schedules, mirrors and automatic backups of this version store, so that tests can open it with later versions.
  *
- * usage: node dist/test/released/capture-jobs.js FOLDER      at the released commit
+ * usage: node test/released/capture-jobs.ts FOLDER      at the released commit
  *
  * `jobs.json.gz` has the folders `data` (after a kill -9), `source` (of its mirrors) and `bucket`, and the time in `captured-at`.
  */

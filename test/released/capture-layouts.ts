@@ -3,7 +3,7 @@
  * versions. Beside what `capture-data.ts` stores, they have transactions, a user, an ACL, a quota, and batches without a
  * maximum timestamp.
  *
- * usage: node dist/test/released/capture-layouts.js FOLDER      at the released commit
+ * usage: node test/released/capture-layouts.ts FOLDER      at the released commit
  *
  * `NAME.json.gz` has the directories of one entry of `CAPTURES`, and `layouts.json` describes their contents.
  */

@@ -1,7 +1,7 @@
 /**
  * Writes the znodes and data directories of a cluster on ZooKeeper, so that tests can continue it with later versions.
  *
- * usage: node dist/test/released/capture-zookeeper-cluster.js SLUICE FOLDER
+ * usage: node test/released/capture-zookeeper-cluster.ts SLUICE FOLDER
  *
  * SLUICE is the file dist/bundle/cli/main.js of the released version, whose brokers this program starts. It stops them in
  * the order 3, 2, 1. After it stops broker 3, it starts to move a replica there, so the reassignment stays incomplete.

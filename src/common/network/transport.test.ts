@@ -120,8 +120,7 @@ test('the handshake of a TLS connection above max.connections waits until anothe
 test('without free descriptors, connections are refused until others close', {
   skip: process.platform === 'win32' && 'there is no ulimit',
 }, async () => {
-  const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
-  const script = fileURLToPath(new URL(`./listener-process.test-support.${extension}`, import.meta.url));
+  const script = fileURLToPath(new URL(`./listener-process.test-support.ts`, import.meta.url));
   const child = spawn('sh', ['-c', 'ulimit -n 60; exec "$0" "$1"', process.execPath, script], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });

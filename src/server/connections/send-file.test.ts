@@ -367,8 +367,7 @@ test('records are sent only with sendfile, as the system calls show', {
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const port = (server.address() as { port: number }).port;
-  const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
-  const script = fileURLToPath(new URL(`./send-file-process.test-support.${extension}`, import.meta.url));
+  const script = fileURLToPath(new URL(`./send-file-process.test-support.ts`, import.meta.url));
   const traceFile = join(directory, 'trace');
   const child = spawn(
     'strace',

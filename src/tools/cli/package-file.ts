@@ -2,10 +2,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { installedPath } from '../../server/system/process/installation.ts';
 
-/** Returns the absolute path of a file in this package. This code runs in src/tools/cli, dist/src/tools/cli or dist/bundle/cli. */
+/** Returns the absolute path of a file in this package. This code runs in src/tools/cli or dist/bundle/cli. */
 export function packageFile(path: string): string {
-  const root = import.meta.url.endsWith('/package-file.js') ? '../../../..' : '../../..';
-  return installedPath(fileURLToPath(new URL(`${root}/${path}`, import.meta.url)));
+  return installedPath(fileURLToPath(new URL(`../../../${path}`, import.meta.url)));
 }
 
 /** Whether this code runs from the package's CommonJS bundle. */

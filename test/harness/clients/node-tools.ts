@@ -12,6 +12,6 @@ export const requireTool: NodeJS.Require = createRequire(join(toolsDirectory, 'p
 
 /** If they are not installed, the test is skipped, or fails in CI. */
 export function hasNodeTools(context: TestContext): boolean {
-  const reason = 'no tracing libraries: node dist/test/compat/prepare.js';
+  const reason = 'no tracing libraries: node test/compat/prepare.ts';
   return requireToolchain(context, existsSync(join(toolPackages, 'yarn')) ? { value: true } : { reason }) === true;
 }

@@ -3,13 +3,11 @@
  * and scripts use this to miss none; the broker itself lists the APIs that it serves.
  */
 import { readdirSync } from 'node:fs';
-import { extname, join } from 'node:path';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { requestHeader, responseHeader } from '../../../src/common/protocol/frames.ts';
 import type { Api, MessageSchema, StoredRecord } from '../../../src/common/protocol/schema.ts';
 import { codePath } from '../system/paths.ts';
-
-const extension = extname(import.meta.filename);
 
 export interface Declared {
   readonly apis: readonly Api[];
@@ -37,7 +35,7 @@ export async function declaredSchemas(): Promise<Declared> {
 async function exportsOf(folder: string): Promise<{ values: unknown[]; files: number }> {
   const directory = codePath(folder);
   const files = readdirSync(directory)
-    .filter((file) => file.endsWith(extension) && !file.includes('.test.'))
+    .filter((file) => file.endsWith('.ts') && !file.includes('.test.'))
     .sort();
   const modules = await Promise.all(files.map((file) => import(pathToFileURL(join(directory, file)).href)));
   return { values: modules.flatMap((module) => Object.values(module as object)), files: files.length };

@@ -5,15 +5,15 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TestConnection } from '../protocol/test-connection.ts';
-import { builtPath, codePath, isSource } from '../system/paths.ts';
+import { builtPath, codePath } from '../system/paths.ts';
 import { unusedConsecutivePorts } from '../system/ports.ts';
 import { endChild, endWithThisProcess } from '../system/program.ts';
 import { type RunningBroker, waitUntilServing } from '../system/running-broker.ts';
 
-/** The CLI entry point. Coverage cannot be collected from the bundle. `SLUICE_COMPAT_MAIN` selects another build. */
+/** The CLI entry point: the bundle, unless the test runner has chosen the source. `SLUICE_COMPAT_MAIN` selects another build. */
 export const MAIN: string =
   process.env['SLUICE_COMPAT_MAIN'] ??
-  (isSource || process.env['NODE_V8_COVERAGE'] ? codePath('src/tools/cli/main.ts') : builtPath('bundle/cli/main.js'));
+  (process.env['SLUICE_TEST_CLI'] === 'source' ? codePath('src/tools/cli/main.ts') : builtPath('bundle/cli/main.js'));
 
 const START_TIMEOUT_MS = 60_000;
 const STOP_GRACE_MS = 10_000;

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { FROM_SOURCE } from './paths.ts';
 import { endWithThisProcess } from './program.ts';
 
 const FOLDER = join(import.meta.dirname, '..', '..', '..', 'examples');
-const EXTENSION = import.meta.filename.endsWith('.ts') ? '.ts' : '.js';
 
 export class ExampleProgram {
   readonly lines: string[] = [];
@@ -16,7 +16,7 @@ export class ExampleProgram {
 
   /** `name` is a path in examples/, without its extension. */
   constructor(name: string, environment: Readonly<Record<string, string>>) {
-    this.#child = spawn(process.execPath, [join(FOLDER, `${name}${EXTENSION}`)], {
+    this.#child = spawn(process.execPath, [FROM_SOURCE, join(FOLDER, `${name}.ts`)], {
       env: { ...process.env, ...environment },
       stdio: ['ignore', 'pipe', 'pipe'],
     });

@@ -1,6 +1,6 @@
 /** Puts the tarballs of `npm run packages` into a project outside the repository, without a registry. */
 import { cpSync, mkdirSync, readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { dependenciesOf } from '../../../src/server/system/process/installed-files.ts';
 import { builtPath, projectRoot } from './paths.ts';
 import { runSuccessfully } from './program.ts';
@@ -15,8 +15,11 @@ export interface Tarballs {
 
 /** Packs the last build into `folder`. */
 export async function writeTarballs(folder: string, ...options: readonly string[]): Promise<Tarballs> {
-  const parameters = [builtPath('scripts/release/write-packages.js'), '--out', folder, ...options];
-  const { stdout } = await runSuccessfully(process.execPath, parameters, { timeoutMs: TIMEOUT_MS });
+  const parameters = ['scripts/release/write-packages.ts', '--out', resolve(folder), ...options];
+  const { stdout } = await runSuccessfully(process.execPath, parameters, {
+    workingDirectory: builtPath('..'),
+    timeoutMs: TIMEOUT_MS,
+  });
   const [full, client, kafkajs] = String(stdout).trim().split('\n');
   return { full: full!, client: client!, kafkajs: kafkajs! };
 }

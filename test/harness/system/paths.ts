@@ -1,21 +1,20 @@
 /** Paths of the repository, the client programs and the cache for downloads. */
-import { existsSync, mkdirSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
-/** Whether the tests run from the TypeScript sources, and not from dist/. */
-export const isSource: boolean = import.meta.filename.endsWith('.ts');
-const codeRoot = join(import.meta.dirname, '..', '..', '..');
-export const projectRoot: string = isSource ? codeRoot : join(codeRoot, '..');
+export const projectRoot: string = join(import.meta.dirname, '..', '..', '..');
 export const clientsDirectory: string = join(projectRoot, 'test', 'compat', 'clients');
 
-/** The file that Node runs for a source file of the repository: that file itself, or its compiled form. */
+/**
+ * With this Node option, package.json resolves imports of `sluice` to src/. It does not belong in NODE_OPTIONS, which would
+ * also reach the processes that test the built package.
+ */
+export const FROM_SOURCE = '--conditions=sluice-source';
+
+/** The absolute path of a source file of the repository. */
 export function codePath(source: string): string {
-  const path = join(codeRoot, source);
-  if (isSource) return path;
-  // The package's entry point occupies the usual output path; see scripts/compile.js.
-  const entry = path.replace(/\.ts$/, '.compiled.js');
-  return existsSync(entry) ? entry : path.replace(/\.ts$/, '.js');
+  return join(projectRoot, source);
 }
 
 /** A path in dist/. `npm test` builds first if a selected test file or a helper of it imports this function. */

@@ -7,9 +7,9 @@ import { after, before, type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { format, promisify } from 'node:util';
 import { type EmbeddedBroker, startBroker } from '../../../src/testing/embedded.ts';
+import { FROM_SOURCE } from '../../harness/system/paths.ts';
 
 const FOLDER = join(import.meta.dirname, '..', '..', '..', 'examples');
-const EXTENSION = import.meta.filename.endsWith('.ts') ? '.ts' : '.js';
 
 /** In this order, because later examples read what earlier ones wrote. */
 const EXPECTED: Readonly<Record<string, RegExp>> = {
@@ -37,11 +37,11 @@ after(() => {
 });
 
 test('there is an expected output for every example', () => {
-  const found = readdirSync(FOLDER).filter((file) => file.endsWith(EXTENSION));
+  const found = readdirSync(FOLDER).filter((file) => file.endsWith('.ts'));
   assert.deepEqual(
     found.sort(),
     Object.keys(EXPECTED)
-      .map((name) => `${name}${EXTENSION}`)
+      .map((name) => `${name}.ts`)
       .sort(),
   );
 });
@@ -50,7 +50,7 @@ test('there is an expected output for every example', () => {
 const IN_OWN_PROCESS = new Set(['consume', 'errors']);
 
 async function runAsProcess(path: string): Promise<string> {
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, [path]);
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, [FROM_SOURCE, path]);
   assert.equal(stderr, '');
   return stdout;
 }
@@ -66,7 +66,7 @@ async function runInThisProcess(path: string, context: TestContext): Promise<str
 
 for (const [name, output] of Object.entries(EXPECTED)) {
   test(`the example ${name} prints its expected output`, async (context) => {
-    const path = join(FOLDER, `${name}${EXTENSION}`);
+    const path = join(FOLDER, `${name}.ts`);
     assert.match(await (IN_OWN_PROCESS.has(name) ? runAsProcess(path) : runInThisProcess(path, context)), output);
   });
 }

@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { startTestBroker } from '../../harness/sluice/test-broker.ts';
-import { builtPath } from '../../harness/system/paths.ts';
+import { codePath } from '../../harness/system/paths.ts';
 import { runSuccessfully } from '../../harness/system/program.ts';
 
 const MARK = 'Xk7planted';
@@ -54,7 +54,7 @@ test('no failure reveals a secret', async (context) => {
   });
   const secured = `127.0.0.1:${broker.ports.get('SASL_PLAINTEXT')}`;
 
-  const program = builtPath('test/integration/security/planted-secrets-program.js');
+  const program = codePath('test/integration/security/planted-secrets-program.ts');
   const args = [program, SECRET, broker.address, secured, `http://${echoHost}`];
   const environment = { ...process.env, NODE_DEBUG: 'sluice' };
   const { stdout, stderr } = await runSuccessfully(process.execPath, args, { environment, timeoutMs: 120_000 });

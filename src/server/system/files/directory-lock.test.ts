@@ -12,7 +12,7 @@ import { makeTemporaryDirectory } from './temporary-directory.ts';
 const parent = makeTemporaryDirectory('sluice-lock');
 after(() => rmSync(parent, { recursive: true, force: true }));
 
-const diskUrl = new URL(import.meta.url.endsWith('.ts') ? './disk.ts' : './disk.js', import.meta.url).href;
+const diskUrl = new URL('./disk.ts', import.meta.url).href;
 
 function newDirectory(name: string): string {
   const directory = join(parent, name);

@@ -1,7 +1,7 @@
 /**
  * Writes `damaged.json.gz`: the directories of a single node after release 78167f8 has started it without its metadata.
  *
- *     node dist/test/integration/recovery/stray-logs/capture-damage.js CHECKOUT_OF_78167f8/dist/bundle/cli/main.js
+ *     node test/integration/recovery/stray-logs/capture-damage.ts CHECKOUT_OF_78167f8/dist/bundle/cli/main.js
  *
  * Before the damage, `orders` has four partitions in `d1` and `d2` with the records `0a`, `0b`, `1a`, ... `3b`, and the group
  * `readers` has read them all.

@@ -1,8 +1,7 @@
 /**
- * Installs the dependencies of a tool that has its own package.json, unless they are up to date. It is JavaScript, because
- * Node 20 runs it in a fresh clone.
+ * Installs the dependencies of a tool that has its own package.json, unless they are up to date.
  *
- * usage: node scripts/install-tools.js DIRECTORY
+ * usage: node scripts/install-tools.ts DIRECTORY
  */
 import { execSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -10,7 +9,7 @@ import { join } from 'node:path';
 
 const INSTALL = 'npm ci --include=dev --ignore-scripts --no-audit --no-fund';
 const root = join(import.meta.dirname, '..');
-const name = process.argv[2];
+const name = process.argv[2]!;
 const directory = join(root, name);
 const wanted = readFileSync(join(directory, 'package-lock.json'), 'utf8');
 const installed = join(directory, 'node_modules', '.installed-lock.json');
