@@ -35,7 +35,6 @@ const { values } = parseArgs({
   },
 });
 const reference = await findReleasedSluice(REFERENCE_RELEASE);
-assert.ok(reference.value, reference.reason);
 if (!insideSandbox()) {
   assert.ok(sandboxPrefix(), 'this benchmark needs network namespaces');
   process.exit(await runInSandbox(process.argv));
@@ -55,7 +54,7 @@ try {
     ip -n client address add ${CLIENT}/24 dev far; ip -n client link set far txqueuelen 10000 addrgenmode none up`);
   new TestAuthority(home).certify('broker', { hosts: [BROKER] });
   writeFileSync(join(home, 'records'), `${'x'.repeat(RECORD_BYTES - 1)}\n`.repeat(RECORDS));
-  const before = await measure(reference.value, {});
+  const before = await measure(reference, {});
   const report = (name: string, rates: readonly number[]) => {
     const [produce, consume] = rates.map((rate, at) => `${rate.toFixed(1)} MB/s (${(rate / before[at]!).toFixed(2)})`);
     console.log(`${name.padEnd(20)} produce ${produce}, consume ${consume}`);

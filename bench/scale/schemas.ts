@@ -4,7 +4,6 @@
  *
  * usage: npm run bench -- schemas [VERSIONS] [COMMIT]
  */
-import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { Agent, get } from 'node:http';
 import { Client } from '../../src/index.ts';
@@ -104,7 +103,6 @@ async function measureRegistry(): Promise<void> {
 
 async function compareStarts(commit: string): Promise<void> {
   const other = await findReleasedSluice(commit);
-  assert.ok(other.value !== undefined, JSON.stringify(other));
   const startMs = async (main: string): Promise<number> => {
     const broker = await startWithoutFsync({ main, waitUntilReady: false });
     try {
@@ -118,7 +116,7 @@ async function compareStarts(commit: string): Promise<void> {
   const others: number[] = [];
   for (let round = 0; round < START_ROUNDS; round++) {
     if (round % 2 === 0) own.push(await startMs(MAIN));
-    others.push(await startMs(other.value));
+    others.push(await startMs(other));
     if (round % 2 === 1) own.push(await startMs(MAIN));
   }
   report('start without a registry', own, commit, others, 'ms');

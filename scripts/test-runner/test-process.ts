@@ -31,6 +31,6 @@ export function environmentFor(isolation: Suite['isolation']): NodeJS.ProcessEnv
     SLUICE_POISON_BUFFERS: '1',
   };
   if (isolation !== 'shared') return { ...env, SLUICE_TEST_DEPTH: 'thorough' };
-  // These tests download nothing, and loading the certificates costs each Node process that they start 0.2 s of CPU time.
+  // Loading the certificates would cost each Node process that these tests start 0.2 s of CPU time.
   return { ...env, NODE_EXTRA_CA_CERTS: undefined };
 }

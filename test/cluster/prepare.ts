@@ -1,8 +1,7 @@
 /**
- * Builds the clients of the cluster tests before the tests run in a sandbox without internet access, and prints what is
+ * Builds the clients and earlier releases before the tests run in a sandbox without internet access, and prints what is
  * missing. With CI=true, a missing program is an error. Run: node test/cluster/prepare.ts
  */
-import { layoutsUnderTest } from '../harness/cluster/drawn-cluster.ts';
 import { migrationsUnderTest } from '../harness/cluster/migrations.ts';
 import { findAivenPlugIn } from '../harness/kafka/aiven-plug-in.ts';
 import { kafkaClassPath } from '../harness/kafka/kafka-jars.ts';
@@ -14,6 +13,9 @@ import { sandboxPrefix } from '../harness/system/sandbox.ts';
 import { APPLICATIONS } from './restarts/application.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS } from './workload/programs.ts';
 
+/** The tests of queues, mirrors and tiered storage also run early builds. */
+const RELEASES_UNDER_TEST = ['786f72c', '78167f8', 'a6113bd7', PREVIOUS_RELEASE];
+
 async function main(): Promise<number> {
   let missing = 0;
   const report = (name: string, reason: string | undefined): void => {
@@ -24,8 +26,10 @@ async function main(): Promise<number> {
   report("Aiven's plug-in", (await findAivenPlugIn()).reason);
   for (const { release } of migrationsUnderTest())
     report(`Apache Kafka ${release}`, (await kafkaClassPath(release)).reason);
-  if (layoutsUnderTest({}).origin!.includes('previous-release'))
-    report(`Sluice ${PREVIOUS_RELEASE}`, (await findReleasedSluice(PREVIOUS_RELEASE)).reason);
+  for (const release of RELEASES_UNDER_TEST) {
+    await findReleasedSluice(release);
+    console.log(`Sluice ${release}: ready`);
+  }
   for (const name of WORKLOAD_CLIENTS)
     report(name, (await findWorkloadClient(name)).reason ?? (await findWorkloadClient(name, APPLICATIONS)).reason);
   for (const name of S3_SERVERS) report(name, (await findS3Program(name)).reason);

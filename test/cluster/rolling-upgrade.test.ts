@@ -105,7 +105,7 @@ async function transact(client: Client, name: string): Promise<void> {
 const released = await findReleasedSluice(PREVIOUS_RELEASE);
 
 for (const quorum of QUORUMS) {
-  const skip = released.reason ?? (quorum === 'zookeeper' ? (await findZooKeeper()).reason : undefined) ?? false;
+  const skip = (quorum === 'zookeeper' ? (await findZooKeeper()).reason : undefined) ?? false;
   test(`a cluster of the previous release stays available during a rolling upgrade and a rollback: ${quorum}`, {
     skip,
     timeout: TIMEOUT_MS,
@@ -113,11 +113,11 @@ for (const quorum of QUORUMS) {
     const ensemble = quorum === 'zookeeper' ? await startEnsemble(1) : undefined;
     const cluster = new VersionedCluster(quorum, ensemble, await unusedConsecutivePorts(LAYOUT_PORTS));
     context.after(() => cluster.close());
-    await cluster.found(released.value!);
+    await cluster.found(released);
     await using client = new Client({ brokers: cluster.addresses });
     await waitUntilHealthy(client, NODE_IDS.length);
     await whileWritingAndReading(client, async () => {
-      for (const main of [MAIN, released.value!]) {
+      for (const main of [MAIN, released]) {
         for (const id of NODE_IDS.toReversed()) {
           await cluster.start(id, main);
           await waitUntilHealthy(client, NODE_IDS.length);

@@ -123,8 +123,8 @@ export class Shop {
   /** Nodes that start from now on run this version, with the options that it knows. */
   async install(version: Version): Promise<void> {
     const { site } = this;
-    const found = version === 'current' ? { value: MAIN, reason: '' } : await findReleasedSluice(version);
-    site.process = { ...site.process, main: found.value ?? assert.fail(found.reason) };
+    const main = version === 'current' ? MAIN : await findReleasedSluice(version);
+    site.process = { ...site.process, main };
     site.options = Object.assign(
       {
         'sluice.http.listener': has(version, '78167f8') ? 'none' : undefined,

@@ -1,7 +1,4 @@
 /** Chooses the cluster of a test from its seed and from the environment. */
-import { spawnSync } from 'node:child_process';
-import { PREVIOUS_RELEASE } from '../sluice/releases.ts';
-import { projectRoot } from '../system/paths.ts';
 import { DIMENSIONS, drawLayout, formatLayout, type Layout, type LayoutChoices, narrowChoices } from './layouts.ts';
 import type { ClusterSetup } from './start-cluster.ts';
 
@@ -30,11 +27,8 @@ export function layoutSeed(seed: number): number {
   return Number(process.env['SLUICE_LAYOUT_SEED'] ?? seed);
 }
 
-/** Omits layouts that need the previous release if the clone lacks the Git history to build it. */
 export function layoutsUnderTest(choices: LayoutChoices, wanted = process.env['SLUICE_LAYOUT']): LayoutChoices {
-  const hasHistory = spawnSync('git', ['-C', projectRoot, 'cat-file', '-e', PREVIOUS_RELEASE]).status === 0;
-  const origin = (choices.origin ?? DIMENSIONS.origin).filter((each) => hasHistory || each !== 'previous-release');
-  return narrowChoices(wanted, { ...choices, origin });
+  return narrowChoices(wanted, choices);
 }
 
 /** Returns the environment variables that reproduce a test run. */

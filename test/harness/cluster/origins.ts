@@ -61,8 +61,7 @@ async function grow(cluster: Cluster, system: SluiceSystem): Promise<void> {
 }
 
 async function upgrade(cluster: Cluster, system: SluiceSystem): Promise<void> {
-  const { value: main, reason } = await findReleasedSluice(PREVIOUS_RELEASE);
-  if (main === undefined) throw new Error(reason);
+  const main = await findReleasedSluice(PREVIOUS_RELEASE);
   for (const node of cluster.nodes) node.command = system.brokerCommand(node.environment, main);
   await cluster.startAll();
   await writeFirstRecords(cluster);

@@ -1,36 +1,35 @@
-/** Builds a released version of Sluice from the history of the repository. */
-
-import { existsSync, rmSync, symlinkSync } from 'node:fs';
+/** Builds a released version of Sluice from the history of the repository, with the dependencies of its own lock file. */
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../system/paths.ts';
+import { cacheDirectory, projectRoot } from '../system/paths.ts';
 import { runSuccessfully } from '../system/program.ts';
-import { type Available, absent, buildOnce } from '../system/toolchain.ts';
+import { buildOnce } from '../system/toolchain.ts';
 
-/** Returns the release's CLI entry point, or the reason why it is unavailable, such as a shallow clone. */
-export async function findReleasedSluice(commit: string): Promise<Available<string>> {
-  // Build inside the repository so that Node resolves its dependencies.
-  const directory = join(projectRoot, 'dist', `released-${commit}`);
+const STEP_TIMEOUT_MS = 300_000;
+
+/** Returns the release's CLI entry point. */
+export async function findReleasedSluice(commit: string): Promise<string> {
+  return join(await findReleasedCheckout(commit), 'dist', 'bundle', 'cli', 'main.js');
+}
+
+/** Returns a built checkout in the test cache. Throws if it cannot be built, so that no upgrade test passes by skipping. */
+export async function findReleasedCheckout(commit: string): Promise<string> {
+  const directory = join(cacheDirectory(), `sluice-${commit}`);
   try {
-    await buildOnce(directory, async (temporaryDirectory) => {
-      const archive = join(temporaryDirectory, 'source.tar');
-      await runSuccessfully('git', ['-C', projectRoot, 'archive', '-o', archive, commit]);
-      await runSuccessfully('tar', ['-xf', archive, '-C', temporaryDirectory]);
-      const build = join(temporaryDirectory, 'scripts', 'build.js');
-      // Only the 0.1.0 releases have this script.
-      if (!existsSync(join(temporaryDirectory, 'scripts', 'bundle-cli.ts'))) {
-        symlinkSync(join(projectRoot, 'node_modules'), join(temporaryDirectory, 'node_modules'), 'dir');
-        await runSuccessfully(process.execPath, [build], { workingDirectory: temporaryDirectory });
-        return;
-      }
-      // Their build needs only `src` and `scripts`.
-      for (const name of ['test', 'bench', 'examples'])
-        rmSync(join(temporaryDirectory, name), { recursive: true, force: true });
-      const compiler = join(projectRoot, 'node_modules', '.bin', 'tsc');
-      await runSuccessfully(compiler, ['-p', temporaryDirectory, '--noCheck', '--types', 'node']);
-      await runSuccessfully(process.execPath, [join(temporaryDirectory, 'dist', 'scripts', 'bundle-cli.js')]);
+    await buildOnce(directory, async (workingDirectory) => {
+      const options = { workingDirectory, timeoutMs: STEP_TIMEOUT_MS };
+      const archive = join(workingDirectory, 'source.tar');
+      await runSuccessfully('git', ['-C', projectRoot, 'archive', '-o', archive, commit], options);
+      await runSuccessfully('tar', ['-xf', archive], options);
+      rmSync(archive);
+      await runSuccessfully('npm', ['ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund'], options);
+      await runSuccessfully('npm', ['run', 'build'], options);
     });
-  } catch (error) {
-    return absent(`${commit} cannot be built: ${(error as Error).message}`);
+  } catch (cause) {
+    const remedy = 'Sandboxed tests have no network, so run prepare.ts in test/cluster or test/shop first.';
+    throw new Error(`Cannot build the release ${commit}, which needs the Git history and the npm registry. ${remedy}`, {
+      cause,
+    });
   }
-  return { value: join(directory, 'dist', 'bundle', 'cli', 'main.js') };
+  return directory;
 }

@@ -8,7 +8,6 @@ import { NodeProcesses } from '../../harness/sluice/node-processes.ts';
 import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
 import { PREVIOUS_RELEASE } from '../../harness/sluice/releases.ts';
 import type { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
-import { requireToolchain } from '../../harness/system/toolchain.ts';
 
 interface Described {
   readonly brokers: readonly { readonly version: string | null }[];
@@ -25,8 +24,7 @@ function untilVersions(sluice: SluiceCommand, expected: readonly (string | null)
 }
 
 test('shows brokers and dedicated controllers during an upgrade, and no version for a node that hangs', async (context) => {
-  const main = requireToolchain(context, await findReleasedSluice(PREVIOUS_RELEASE));
-  if (main === undefined) return;
+  const main = await findReleasedSluice(PREVIOUS_RELEASE);
   const previous = execFileSync(process.execPath, [main, '--version'], { encoding: 'utf8' }).trim();
   const nodes = await NodeProcesses.create(context);
   const voters = [1, 2, 3];

@@ -105,8 +105,7 @@ it('restoring metadata from before a cutover changes neither records nor groups'
 });
 
 it('downgrading to an earlier release fails at startup until all mirrors are deleted', async (context) => {
-  const main = requireToolchain(context, await findReleasedSluice('a6113bd7'));
-  if (main === undefined) return;
+  const main = await findReleasedSluice('a6113bd7');
   const { nodes, sluice, untilValues } = await singleTarget(context);
   const startEarlier = () => {
     const earlier = new SluiceProcess(['--config', 'server.properties', '--json'], { cwd: nodes.path(1), main });

@@ -10,7 +10,6 @@ import { makeTemporaryDirectory } from '../../../src/server/system/files/tempora
 import { numbers, QUEUE_BROKER_SETTINGS, sorted, until } from '../../harness/clients/queue-scenarios.ts';
 import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
 import { PREVIOUS_RELEASE } from '../../harness/sluice/releases.ts';
-import { requireToolchain } from '../../harness/system/toolchain.ts';
 
 const HOUR_MS = 3_600_000;
 const [RETRIED, DEAD, LATER] = [-1, -2, -3];
@@ -20,8 +19,7 @@ for (const order of [
   [2, 1],
 ]) {
   test(`a queue and a worker of the previous release keep working if the controller is upgraded ${order[0] === 1 ? 'first' : 'last'}`, async (context) => {
-    const main = requireToolchain(context, await findReleasedSluice(PREVIOUS_RELEASE));
-    if (main === undefined) return;
+    const main = await findReleasedSluice(PREVIOUS_RELEASE);
     const released: typeof current = await import(pathToFileURL(join(main, '..', '..', '..', 'src', 'index.js')).href);
     const root = makeTemporaryDirectory('sluice-queue-upgrade');
     const nodes = new Map<number, current.EmbeddedBroker>();
@@ -91,8 +89,7 @@ for (const order of [
 
 for (const hasDelays of [false, true]) {
   test(`jobs that finish after a rollback to a6113bd7 stay finished, ${hasDelays ? 'with' : 'without'} delays`, async (context) => {
-    const main = requireToolchain(context, await findReleasedSluice('a6113bd7'));
-    if (main === undefined) return;
+    const main = await findReleasedSluice('a6113bd7');
     const released: typeof current = await import(pathToFileURL(join(main, '..', '..', '..', 'src', 'index.js')).href);
     const dataDir = makeTemporaryDirectory('sluice-queue-rollback');
     context.after(() => rmSync(dataDir, { recursive: true, force: true }));

@@ -8,7 +8,6 @@ import { NodeProcesses } from '../../harness/sluice/node-processes.ts';
 import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { MAIN, SluiceProcess } from '../../harness/sluice/sluice-process.ts';
-import { requireToolchain } from '../../harness/system/toolchain.ts';
 
 test('the leader logs which existing records will be duplicated when delayed delivery is enabled', async (context) => {
   const nodes = await NodeProcesses.create(context);
@@ -73,8 +72,7 @@ test('doctor and the log report topics that have lost their queue or delayed del
 });
 
 test('an upgrade with pending delayed records does not warn about duplicates', async (context) => {
-  const released = requireToolchain(context, await findReleasedSluice('a6113bd7'));
-  if (released === undefined) return;
+  const released = await findReleasedSluice('a6113bd7');
   const nodes = await NodeProcesses.create(context);
   const configs = { 'sluice.delayed.delivery.enable': 'true' };
   for (const main of [released, MAIN, MAIN]) {

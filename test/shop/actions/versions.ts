@@ -9,7 +9,7 @@ import { until } from '../../../src/common/base/until.test-support.ts';
 import { aivenSettings, findAivenPlugIn } from '../../harness/kafka/aiven-plug-in.ts';
 import { archiveFlags } from '../../harness/kafka/class-archives.ts';
 import { kafkaClassPath } from '../../harness/kafka/kafka-jars.ts';
-import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
+import { findReleasedCheckout } from '../../harness/sluice/released-sluice.ts';
 import { PREVIOUS_RELEASE, RELEASES } from '../../harness/sluice/releases.ts';
 import { projectRoot } from '../../harness/system/paths.ts';
 import { endChild, endWithThisProcess } from '../../harness/system/program.ts';
@@ -51,9 +51,9 @@ export const VERSION_ACTIONS: readonly Action[] = [
         rmSync(installed, { recursive: true, force: true });
         for (const name of ['package.json', 'dist/bundle'])
           cpSync(join(from, name), join(installed, name), { recursive: true });
-        symlinkSync(join(projectRoot, 'node_modules'), join(installed, 'node_modules'));
+        symlinkSync(join(from, 'node_modules'), join(installed, 'node_modules'));
       };
-      const { value: other, reason } = await findReleasedSluice(PREVIOUS_RELEASE);
+      const other = await findReleasedCheckout(PREVIOUS_RELEASE);
       install(projectRoot);
       site.process = {
         main: join(installed, 'dist/bundle/cli/main.js'),
@@ -62,7 +62,7 @@ export const VERSION_ACTIONS: readonly Action[] = [
       await site.start();
       await sleep(FILES_OPEN_MS);
       await site.spreadMetadata();
-      install(join(other ?? assert.fail(reason), '../../../..'));
+      install(other);
     },
   },
   {

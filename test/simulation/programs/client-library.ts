@@ -1,5 +1,4 @@
 /** The client code that a program runs on: that of this checkout, or that of a release. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { BrokerConnection } from '../../../src/client/cluster/broker-connection.ts';
@@ -8,8 +7,7 @@ import { Kafka } from '../../../src/client/kafkajs/kafka.ts';
 import { Client } from '../../../src/client/public/client.ts';
 // A client imports this at its first queue, and simulated time would pass while the files are read.
 import '../../../src/client/queue/job-queue.ts';
-import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
-import { runSuccessfully } from '../../harness/system/program.ts';
+import { findReleasedCheckout } from '../../harness/sluice/released-sluice.ts';
 
 export const CURRENT_CLIENT = { BrokerConnection, Client, Kafka, connectorOf, simulatedDependencies };
 export type ClientLibrary = typeof CURRENT_CLIENT;
@@ -22,13 +20,9 @@ const MODULES = [
   'queue/job-queue',
 ];
 
-/** For 0.7.0 or later. The package bundles these modules, so the release is also compiled file by file. */
+/** For 0.7.0 or later. Imports the sources, because the package bundles these modules. */
 export async function loadReleasedClient(commit: string): Promise<ClientLibrary> {
-  const found = await findReleasedSluice(commit);
-  if (found.value === undefined) throw new Error(`commit ${commit} cannot be built`);
-  const root = join(found.value, '../../../..');
-  const files = MODULES.map((name) => join(root, 'dist/src/client', `${name}.js`));
-  if (!files.every(existsSync))
-    await runSuccessfully(process.execPath, ['scripts/build.js', '--compile'], { workingDirectory: root });
+  const root = await findReleasedCheckout(commit);
+  const files = MODULES.map((name) => join(root, 'src/client', `${name}.ts`));
   return Object.assign({}, ...(await Promise.all(files.map((file) => import(pathToFileURL(file).href)))));
 }

@@ -10,7 +10,6 @@ import { makeTemporaryDirectory } from '../../../src/server/system/files/tempora
 import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { MAIN, SluiceProcess } from '../../harness/sluice/sluice-process.ts';
-import { requireToolchain } from '../../harness/system/toolchain.ts';
 
 const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1' };
 const RECORDS = 3;
@@ -97,8 +96,7 @@ for (const change of [
   'on another host, at first without its store',
 ]) {
   test(`after an upgrade from a release without ownership claims, remote objects are deleted only if the upgrade was in place: ${change}`, async (context) => {
-    const released = requireToolchain(context, await findReleasedSluice('a6113bd7'));
-    if (released === undefined) return;
+    const released = await findReleasedSluice('a6113bd7');
     const site = new Site(context);
     const move = (from: string, to: string) => renameSync(join(site.root, from), join(site.root, to));
     const host = change.includes('another host') ? 'localhost' : '127.0.0.1';

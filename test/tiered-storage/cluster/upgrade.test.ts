@@ -10,7 +10,6 @@ import { makeTemporaryDirectory } from '../../../src/server/system/files/tempora
 import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
 import { type BrokerProcess, MAIN, startBrokerProcess } from '../../harness/sluice/sluice-process.ts';
 import { unusedPort } from '../../harness/system/ports.ts';
-import { requireToolchain } from '../../harness/system/toolchain.ts';
 
 const topic = 'orders';
 const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1' };
@@ -37,8 +36,7 @@ async function read(brokers: string): Promise<unknown[]> {
 
 for (const commit of ['786f72c', '78167f8']) {
   test(`${commit} rejects a directory with tiered logs until tiering is disabled`, async (context) => {
-    const released = requireToolchain(context, await findReleasedSluice(commit));
-    if (released === undefined) return;
+    const released = await findReleasedSluice(commit);
     const root = makeTemporaryDirectory('sluice-tiered-upgrade');
     const brokers = `127.0.0.1:${await unusedPort()}`;
     let node: BrokerProcess | undefined;
