@@ -224,6 +224,10 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     return this.#assigned.all.some((each) => each.topic === topic);
   }
 
+  get groupId(): string | undefined {
+    return this.#options.group?.groupId;
+  }
+
   /** Whether only the program commits the offsets of the group. */
   get commitsManually(): boolean {
     return this.#link !== undefined && !this.#options.autoCommit;

@@ -16,15 +16,13 @@ import type { ReceivedRecord } from '../consumer/delivery/received-record.ts';
 import type { HandedOver } from '../consumer/delivery/record-delivery.ts';
 import { BatchCopies } from '../consumer/handlers/batch-copies.ts';
 import { BatchTask } from '../consumer/handlers/batch-task.ts';
-import type { CreateProducer } from '../consumer/handlers/dead-letter-writer.ts';
 import type { HandledRecord } from '../consumer/handlers/handled-records.ts';
 import { HandlerCall } from '../consumer/handlers/handler-call.ts';
 import { LeadLimit, type MeasuredKeyQueue } from '../consumer/handlers/lead-limit.ts';
 import type { ErrorHandlingOptions, RunBatchesOptions, RunOptions } from '../consumer/handlers/run-options.ts';
 import { RecordTask, type Task } from '../consumer/handlers/task.ts';
 import { TaskProcessor } from '../consumer/handlers/task-processor.ts';
-import { allowRecordsUpTo } from '../producer/options.ts';
-import { ProducerCore } from '../producer/producer-core.ts';
+import { deadLetterOutputOf } from './dead-letter-topic.ts';
 
 export type RecordHandler<K, V> = (record: ReceivedRecord<K, V>) => unknown;
 /** Receives one or more consecutive records of a partition. */
@@ -103,9 +101,8 @@ class HandlerRunner<K, V, Input> {
     this.#isByKey = options.order === 'key';
     const isLoopEnding = (): boolean => this.#isLoopOver || this.#failure !== undefined;
     const onTransientFailure = this.#startKeyQueuesSoon;
-    const createProducer: CreateProducer = (compression, bufferBytes) =>
-      new ProducerCore(parts.cluster, { ...allowRecordsUpTo(bufferBytes), bufferBytes, compression, lingerMs: 0 });
-    this.#processor = new TaskProcessor({ ...parts, isLoopEnding, onTransientFailure, createProducer }, options);
+    const deadLetterOutput = deadLetterOutputOf(parts, options);
+    this.#processor = new TaskProcessor({ ...parts, isLoopEnding, onTransientFailure, deadLetterOutput }, options);
     if (this.#isByKey) this.#leadLimit = new LeadLimit(parts.consumer.handled);
   }
 

@@ -1,4 +1,7 @@
-/** The headers of a dead-letter record: those from KIP-1191, plus four that Sluice adds. */
+/**
+ * The headers of a dead-letter record. A broker writes those from KIP-1191, plus four that Sluice adds. A consumer writes its
+ * own set.
+ */
 import { type Int64, parseInt64 } from '../base/bytes/int64.ts';
 import type { Offset } from '../base/units.ts';
 import type { NewHeader } from './builder.ts';
@@ -49,6 +52,19 @@ export function deadLetterHeaders(letter: DeadLetter): NewHeader[] {
   return FIELDS.filter((field) => letter[field] !== undefined).map((field) => ({
     key: HEADERS[field],
     value: Buffer.from(String(letter[field])),
+  }));
+}
+
+/** The order matters: `topic` begins a set, and a record that has failed in several topics has a set for each. */
+const CONSUMER_FIELDS = ['topic', 'partition', 'offset', 'error', 'timestamp', 'group'] as const;
+const CONSUMER_PREFIX = 'dead-letter-';
+
+export function consumerDeadLetterHeaders(
+  fields: Record<(typeof CONSUMER_FIELDS)[number], string | Int64 | undefined>,
+): { key: string; value: Buffer }[] {
+  return CONSUMER_FIELDS.filter((field) => fields[field] !== undefined).map((field) => ({
+    key: `${CONSUMER_PREFIX}${field}`,
+    value: Buffer.from(String(fields[field])),
   }));
 }
 

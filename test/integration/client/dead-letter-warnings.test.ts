@@ -1,8 +1,9 @@
-/** The startup warnings about a dead-letter topic, on three secured brokers. */
+/** The setup of a consumer's dead-letter topic and its warnings, on three secured brokers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../../src/client/cluster/cluster.ts';
-import { warnOfDeadLetterSetup } from '../../../src/client/consumer/handlers/dead-letter-check.ts';
+import { DeadLetterTopic } from '../../../src/client/typed/dead-letter-topic.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { Client } from '../../../src/index.ts';
 import { startCluster } from '../../../src/testing/index.ts';
@@ -20,17 +21,19 @@ async function warningsOf({ brokers, ...settings }, deadLetterTopic: string): Pr
     bootstrapServers: brokers,
     logger: { warn: (line) => lines.push(line) },
   });
-  await warnOfDeadLetterSetup({ cluster, consumer: {} }, { deadLetterTopic, retries: Infinity }, cluster.closing);
+  await new DeadLetterTopic({ cluster, consumer: {} }, deadLetterTopic, cluster.closing).setUp({ retries: Infinity });
   return lines.join('\n');
 }
 
-test('only a dead-letter topic that may be unusable causes a warning, and the check creates no topic', async () => {
+test('only a dead-letter topic that is unusable or expires records causes a warning', async () => {
   const users = { admin: 'secret', writer: may('write'), reader: may('read') };
   await using cluster = await startCluster({ brokers: 3, tls: true, topics: ['failed'], users });
   for (const [user, topic, expected] of [
     ['writer', 'failed', /^$/],
+    ['admin', 'failed', /expires records.*sluice config alter topic failed --set retention.ms=-1$/],
+    ['writer', 'missing', /does not exist and cannot be created/],
     ['admin', 'missing', /^$/],
-    ['writer', 'missing', /does not exist and may not be created/],
+    ['writer', 'missing', /^$/],
     ['reader', 'failed', /Write permission/],
     ['writer', 'hidden', /Write permission/],
   ] as const)
@@ -38,12 +41,33 @@ test('only a dead-letter topic that may be unusable causes a warning, and the ch
 });
 
 test('a consumer logs each warning once, however often its loop starts', async () => {
-  await using cluster = await startCluster({ topics: ['orders'], config: { 'auto.create.topics.enable': false } });
+  await using cluster = await startCluster({ topics: ['orders', 'failed'] });
   const lines: string[] = [];
   await using client = new Client({ brokers: cluster.bootstrapServers, logger: { warn: (line) => lines.push(line) } });
   await cluster.produce('orders', [{ value: 'lamp' }]);
   const consumer = client.consumer({ groupId: 'g', topics: ['orders'], until: 'end' });
   const untilWarned = () => eventually(() => assert.ok(lines.length >= 2));
   for (const method of ['run', 'runBatches']) await consumer[method](untilWarned, { deadLetterTopic: 'failed' });
-  assert.match(lines.join('\n'), /^without classifyError.*\n.*failed does not exist and is not created.*$/);
+  assert.match(lines.join('\n'), /^without classifyError.*\n.*failed expires records.*$/);
+});
+
+test('a consumer creates its dead-letter topic with unlimited retention, even after it was deleted', async () => {
+  await using cluster = await startCluster({ topics: ['orders'], config: { 'auto.create.topics.enable': false } });
+  await using client = new Client({ brokers: cluster.bootstrapServers, logger: { warn: () => undefined } });
+  const admin = client.admin();
+  const untilKept = () =>
+    eventually(async () => {
+      const [topic] = await admin.describeConfigs([{ type: 'topic', name: 'failed', options: ['retention.ms'] }]);
+      assert.equal(topic!.ok && topic.entries[0]!.value, '-1');
+    });
+  const consumer = client.consumer({ groupId: 'g', topics: ['orders'] });
+  const running = consumer.run(() => assert.fail('no stock'), { retries: 0, deadLetterTopic: 'failed' });
+  await untilKept();
+  await admin.deleteTopics(['failed']);
+  await sleep(1100);
+  await cluster.produce('orders', [{ value: 'lamp' }]);
+  await untilKept();
+  await consumer.close();
+  await running;
+  assert.equal((await cluster.records('failed')).length, 1);
 });

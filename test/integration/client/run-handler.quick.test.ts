@@ -143,6 +143,7 @@ test('records whose retries fail go to the dead-letter topic, with their origin 
       'dead-letter-partition': '0',
       'dead-letter-offset': '1',
       'dead-letter-error': 'no stock',
+      'dead-letter-group': 'letters',
       'dead-letter-timestamp': String((await broker.records('letters'))[1]!.timestamp),
     });
     break;

@@ -3,8 +3,9 @@
 import { SluiceError } from '../../../common/base/errors.ts';
 import { exactTimestampOf } from '../../../common/base/exact-values.ts';
 import { partitionName } from '../../../common/base/units.ts';
+import { consumerDeadLetterHeaders } from '../../../common/records/dead-letter.ts';
 import { describeError } from '../../base/describe-error.ts';
-import { asSluiceError, invalidOption } from '../../base/errors.ts';
+import { aborted, asSluiceError, invalidOption } from '../../base/errors.ts';
 import type { ReceivedRecord } from '../delivery/received-record.ts';
 
 /** The default of `socket.request.max.bytes`, so that only the topic limits the size. */
@@ -22,41 +23,50 @@ interface DeadLetterProducer {
   close(options: { readonly timeoutMs?: number }): Promise<void>;
 }
 
-/** Passed in, because the consumer does not import the producer. */
-export type CreateProducer = (compression: Compression, maxRecordBytes: number) => DeadLetterProducer;
+/** Passed in, because the consumer imports neither the producer nor the admin client. */
+export interface DeadLetterOutput {
+  createProducer(compression: Compression, maxRecordBytes: number): DeadLetterProducer;
+  /** Starts to set up the topic in the background, until `signal` fires. */
+  openTopic(name: string, signal: AbortSignal): { prepare(): Promise<void> };
+}
+
+interface Source {
+  readonly groupId: string | undefined;
+  reads(topic: string): boolean;
+}
 
 export class DeadLetterWriter {
   readonly topic: string;
-  readonly #createProducer: CreateProducer;
-  readonly #isRead: (topic: string) => boolean;
+  readonly #output: DeadLetterOutput;
+  readonly #consumer: Source;
+  readonly #closed = new AbortController();
+  readonly #setup: ReturnType<DeadLetterOutput['openTopic']>;
   readonly #producers: Partial<Record<Compression, DeadLetterProducer>> = {};
 
   /** Throws INVALID_OPTION if the topic cannot exist, or if the consumer reads it. */
-  constructor(createProducer: CreateProducer, topic: string, isRead: (topic: string) => boolean) {
+  constructor(output: DeadLetterOutput, topic: string, consumer: Source) {
     if (!TOPIC_NAME.test(topic)) {
       const remedy = 'Use up to 249 letters, digits, dots, dashes and underscores.';
       throw invalidOption(`deadLetterTopic ${JSON.stringify(topic)} is not a valid topic name`, remedy);
     }
     this.topic = topic;
-    this.#createProducer = createProducer;
-    this.#isRead = isRead;
+    this.#output = output;
+    this.#consumer = consumer;
     this.#rejectLoop();
+    this.#setup = output.openTopic(topic, this.#closed.signal);
   }
 
   async write<K, V>(record: ReceivedRecord<K, V>, error: unknown): Promise<void> {
     // The subscription may have changed.
     this.#rejectLoop();
-    const details = {
+    const added = consumerDeadLetterHeaders({
       topic: record.topic,
       partition: record.partition,
       offset: record.offset,
       error: describeError(error, { maxLength: MAX_ERROR_LENGTH }),
       timestamp: exactTimestampOf(record),
-    };
-    const added = Object.entries(details).map(([name, value]) => ({
-      key: `dead-letter-${name}`,
-      value: Buffer.from(String(value)),
-    }));
+      group: this.#consumer.groupId,
+    });
     // Use the current time, because retention could immediately delete a dead-letter record with an old timestamp.
     const deadLetter = {
       topic: this.topic,
@@ -64,6 +74,7 @@ export class DeadLetterWriter {
       value: record.rawValue,
       headers: [...record.headers, ...added],
     };
+    await this.#setup.prepare();
     await this.#producer('none')
       .send(deadLetter)
       // The record may have fit in its original topic only when compressed.
@@ -74,16 +85,19 @@ export class DeadLetterWriter {
   }
 
   async close(options: { readonly timeoutMs?: number }): Promise<void> {
+    this.#closed.abort();
     await Promise.all(Object.values(this.#producers).map((producer) => producer.close(options)));
   }
 
   #producer(compression: Compression): DeadLetterProducer {
-    this.#producers[compression] ??= this.#createProducer(compression, MAX_DEAD_LETTER_BYTES);
+    // A dead letter that has waited for its topic must not start a producer that nobody closes.
+    if (this.#closed.signal.aborted) throw aborted(this.#closed.signal);
+    this.#producers[compression] ??= this.#output.createProducer(compression, MAX_DEAD_LETTER_BYTES);
     return this.#producers[compression];
   }
 
   #rejectLoop(): void {
-    if (!this.#isRead(this.topic)) return;
+    if (!this.#consumer.reads(this.topic)) return;
     throw invalidOption(
       `the consumer reads its own deadLetterTopic ${this.topic}, so a failing record would be copied endlessly`,
       'Choose a dead-letter topic that the consumer does not subscribe to.',

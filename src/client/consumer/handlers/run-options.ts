@@ -20,8 +20,8 @@ export interface ErrorHandlingOptions<Input> {
   /** The maximum retry backoff. Default 10000. */
   readonly retryBackoffMaxMs?: number;
   /**
-   * The dead-letter topic for records that fail permanently or exhaust their retries. Headers carry the error, origin and
-   * original timestamp. After writing a dead letter, the consumer moves on to the next record. It must not consume this topic
+   * The dead-letter topic for records that fail permanently or exhaust their retries. Headers carry the error, origin, group
+   * and original timestamp. A missing topic is created with unlimited retention. After writing a dead letter, the consumer moves on to the next record. It must not consume this topic
    * itself.
    */
   readonly deadLetterTopic?: string;

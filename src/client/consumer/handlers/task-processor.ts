@@ -5,8 +5,7 @@ import { describeError, errorChain } from '../../base/describe-error.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { ConsumerCore } from '../consumer-core.ts';
 import { callingHandler, handlerContext } from './calling-handler.ts';
-import { warnOfDeadLetterSetup } from './dead-letter-check.ts';
-import { type CreateProducer, DeadLetterWriter } from './dead-letter-writer.ts';
+import { type DeadLetterOutput, DeadLetterWriter } from './dead-letter-writer.ts';
 import {
   type Circumstances,
   decideAfterFailure,
@@ -38,7 +37,7 @@ export interface ProcessorParts<Input> {
   /** Whether the loop takes no more records. */
   readonly isLoopEnding: () => boolean;
   readonly onTransientFailure: () => void;
-  readonly createProducer: CreateProducer;
+  readonly deadLetterOutput: DeadLetterOutput;
 }
 
 /** Calls the handler until a task is done, and carries out what `decideAfterFailure` decides. */
@@ -46,7 +45,6 @@ export class TaskProcessor<Input> {
   readonly scheduler: RetryScheduler;
   readonly #parts: ProcessorParts<Input>;
   readonly #policy: FailurePolicy;
-  readonly #closed = new AbortController();
   /** Whether commits need to know their handler. That slows down all promises, so only manual commits do. */
   readonly #tracksCalls: boolean;
   /** The call of another consumer's handler that has started this loop. */
@@ -64,12 +62,11 @@ export class TaskProcessor<Input> {
     this.#backoff = { firstMs, maxMs };
     this.#classifyError = options.classifyError;
     if (deadLetterTopic !== undefined)
-      this.#deadLetters = new DeadLetterWriter(parts.createProducer, deadLetterTopic, (topic) => consumer.reads(topic));
+      this.#deadLetters = new DeadLetterWriter(parts.deadLetterOutput, deadLetterTopic, consumer);
     this.#reporter = new FailureReporter(cluster, options.onError ?? undefined);
     this.scheduler = new RetryScheduler(cluster.dependencies.clock, maxMs);
     this.#tracksCalls = consumer.commitsManually;
     if (this.#tracksCalls) handlerContext().retain();
-    void warnOfDeadLetterSetup(parts, options, this.#closed.signal);
   }
 
   /** Rejects if a record has failed permanently and cannot be dead-lettered. */
@@ -105,7 +102,6 @@ export class TaskProcessor<Input> {
   }
 
   async close(): Promise<void> {
-    this.#closed.abort();
     if (this.#tracksCalls) handlerContext().release();
     await this.#deadLetters?.close(this.#parts.consumer.handled.isAbandoned ? { timeoutMs: 0 } : {});
   }

@@ -1,0 +1,144 @@
+/**
+ * Creates a consumer's dead-letter topic, and warns of mistakes in its setup at startup. Otherwise, they would show only at the
+ * first poison record or outage. A topic that the producer created automatically would have the brokers' default retention.
+ */
+
+import { messageOf } from '../../common/base/errors.ts';
+import { withTimeout } from '../../common/base/scheduling/waiting.ts';
+import { metadata } from '../../common/protocol/apis/metadata.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { Operation } from '../../common/security/operations.ts';
+import { describeConfigs } from '../admin/configs.ts';
+import { createTopics } from '../admin/topics.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { DeadLetterOutput } from '../consumer/handlers/dead-letter-writer.ts';
+import type { ErrorHandlingOptions } from '../consumer/handlers/run-options.ts';
+import { allowRecordsUpTo } from '../producer/options.ts';
+import { ProducerCore } from '../producer/producer-core.ts';
+
+/** The bit for WRITE in `topicAuthorizedOperations`, and the value of that field if the broker omits it. */
+const WRITE = 1 << Operation.write;
+const UNKNOWN_OPERATIONS = -(2 ** 31);
+/** The configs with which a topic keeps every record. */
+const KEEPING_CONFIGS = { 'retention.ms': '-1', 'retention.bytes': '-1', 'cleanup.policy': 'delete' };
+/** The topic may be deleted while the consumer runs, so a dead letter relies only on a recent check. */
+const MAX_CHECK_AGE_MS = 1000;
+/** After this time, the producer takes over and reports why the cluster is unavailable. */
+const MAX_WAIT_MS = 30_000;
+
+/** By consumer, because an application may call `run` again after each error. */
+const loggedWarnings = new WeakMap<object, Set<string>>();
+
+interface Parts {
+  readonly cluster: Cluster;
+  readonly consumer: object;
+}
+
+export function deadLetterOutputOf(parts: Parts, options: ErrorHandlingOptions<never>): DeadLetterOutput {
+  return {
+    createProducer: (compression, bufferBytes) =>
+      new ProducerCore(parts.cluster, { ...allowRecordsUpTo(bufferBytes), bufferBytes, compression, lingerMs: 0 }),
+    openTopic(name, signal) {
+      const topic = new DeadLetterTopic(parts, name, signal);
+      void topic.setUp(options);
+      return topic;
+    },
+  };
+}
+
+export class DeadLetterTopic {
+  readonly #cluster: Cluster;
+  readonly #name: string;
+  readonly #signal: AbortSignal;
+  readonly #logged: Set<string>;
+  #creating: Promise<void> | undefined;
+  #checkedMs = -Infinity;
+
+  constructor(parts: Parts, name: string, signal: AbortSignal) {
+    this.#cluster = parts.cluster;
+    this.#name = name;
+    this.#signal = signal;
+    this.#logged = loggedWarnings.getOrInsertComputed(parts.consumer, () => new Set());
+  }
+
+  /** Never rejects. */
+  async setUp({ classifyError, retries }: ErrorHandlingOptions<never>): Promise<void> {
+    if (!classifyError && retries !== Infinity)
+      this.#warnOnce(`without classifyError, an outage that exhausts the retries sends good records to ${this.#name}`);
+    await this.#createIfMissing();
+    // The consumer reports connection problems itself.
+    await this.#warnOfRetention().catch(() => undefined);
+  }
+
+  /** Must be awaited before each write. Never rejects. */
+  async prepare(): Promise<void> {
+    const { clock } = this.#cluster.dependencies;
+    if (clock.monotonicMs() - this.#checkedMs < MAX_CHECK_AGE_MS) return;
+    await withTimeout(clock, MAX_WAIT_MS, this.#createIfMissing());
+  }
+
+  #createIfMissing(): Promise<void> {
+    this.#creating ??= this.#cluster
+      .retrying({ signal: this.#signal, timeoutMs: Infinity }, () => this.#tryToCreate())
+      .catch(() => undefined)
+      .then(() => {
+        this.#creating = undefined;
+        this.#checkedMs = this.#cluster.dependencies.clock.monotonicMs();
+      });
+    return this.#creating;
+  }
+
+  async #tryToCreate(): Promise<void> {
+    const name = this.#name;
+    let state = await this.#describe();
+    if (state === 'missing') {
+      const [outcome] = await createTopics(this.#cluster, [{ name, configs: KEEPING_CONFIGS }], {
+        signal: this.#signal,
+      });
+      if (outcome?.ok === false && outcome.error.code !== 'TOPIC_ALREADY_EXISTS') {
+        if (outcome.error.code === 'REQUEST_TIMED_OUT') throw outcome.error;
+        this.#warnOnce(
+          `the dead-letter topic ${name} does not exist and cannot be created, so a poison record would stop the consumer or expire. Create it with retention.ms=-1. The cause: ${messageOf(outcome.error)}`,
+        );
+        return;
+      }
+      state = await this.#describe();
+    }
+    if (state !== 'denied') return;
+    this.#warnOnce(
+      `the dead-letter topic ${name} requires the Write permission, which this client lacks, so a poison record would stop the consumer`,
+    );
+  }
+
+  async #describe(): Promise<'missing' | 'denied' | 'usable'> {
+    const connection = await this.#cluster.connection('any');
+    const { topics } = await connection.request(metadata, {
+      topics: [{ name: this.#name }],
+      allowAutoTopicCreation: false,
+      includeTopicAuthorizedOperations: connection.versions.choose(metadata) >= metadata.since.authorizedOperations,
+    });
+    const { errorCode, topicAuthorizedOperations: operations = UNKNOWN_OPERATIONS } = topics[0] ?? {};
+    if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return 'missing';
+    const isReadOnly = errorCode === ErrorCode.NONE && operations !== UNKNOWN_OPERATIONS && (operations & WRITE) === 0;
+    return isReadOnly || errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED ? 'denied' : 'usable';
+  }
+
+  /** Says nothing if the client may not read the topic's configs. */
+  async #warnOfRetention(): Promise<void> {
+    const request = { type: 'topic', name: this.#name, options: Object.keys(KEEPING_CONFIGS) } as const;
+    const [described] = await describeConfigs(this.#cluster, [request], { signal: this.#signal });
+    if (!described?.ok) return;
+    const settings = Object.entries(KEEPING_CONFIGS)
+      .filter(([name, wanted]) => described.entries.some((each) => each.name === name && each.value !== wanted))
+      .map(([name, wanted]) => `--set ${name}=${wanted}`);
+    if (settings.length === 0) return;
+    this.#warnOnce(
+      `the dead-letter topic ${this.#name} expires records, even if nobody has handled them. To keep them, run: sluice config alter topic ${this.#name} ${settings.join(' ')}`,
+    );
+  }
+
+  #warnOnce(message: string): void {
+    if (!this.#logged.has(message)) this.#cluster.log.warn(message);
+    this.#logged.add(message);
+  }
+}
