@@ -1,5 +1,4 @@
 /** Counts the messages, bytes and connections of each host of a simulated network, by purpose. */
-import { getOrCreate } from '../../src/common/base/collections/maps.ts';
 import { apiVersions } from '../../src/common/protocol/apis/api-versions.ts';
 import { sluiceQuery } from '../../src/common/protocol/apis/sluice-query.ts';
 import type { SimulatedNetwork } from './network.ts';
@@ -64,7 +63,7 @@ export class TrafficMeter {
   }
 
   #count(socket: SimulatedSocket, bytes: Uint8Array): void {
-    const sent = getOrCreate(this.#sent, socket, () => ({ messages: 0, bytes: 0 }));
+    const sent = this.#sent.getOrInsertComputed(socket, () => ({ messages: 0, bytes: 0 }));
     const position = this.#positions.get(socket) ?? { header: [], remainingBytes: 0 };
     this.#positions.set(socket, position);
     sent.bytes += bytes.length;

@@ -1,6 +1,5 @@
 /** Best-effort reads across brokers or partitions. They return what is available now and report the rest as errors. */
 
-import { addToList } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { sleep } from '../../common/base/scheduling/waiting.ts';
 import { formatCounted } from '../../common/base/text/quantities.ts';
@@ -169,7 +168,7 @@ async function groupByLeader<P extends TopicPartition>(
     const topic = cluster.lastKnownTopic(each.topic) ?? (await cluster.topic(each.topic));
     // If the partition does not exist, `cluster.leader` rejects with the appropriate error.
     const { leader } = topic.partitions[each.partition] ?? (await cluster.leader(each.topic, each.partition));
-    addToList(groups, leader, each);
+    groups.getOrInsert(leader, []).push(each);
   }
   return groups;
 }

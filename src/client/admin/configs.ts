@@ -1,6 +1,5 @@
 /** Describes and changes the configs of topics, brokers, groups and other resources. */
 
-import { addToList } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { describeConfigs as describeApi } from '../../common/protocol/apis/describe-configs.ts';
 import { incrementalAlterConfigs } from '../../common/protocol/apis/incremental-alter-configs.ts';
@@ -225,7 +224,7 @@ function byDestination<R extends ConfigResource>(resources: readonly R[]): Map<D
   for (const resource of resources) {
     const own = (resource.type === 'broker' || resource.type === 'broker-logger') && resource.name !== '';
     const destination = own ? Number(resource.name) : 'any';
-    addToList(groups, destination, resource);
+    groups.getOrInsert(destination, []).push(resource);
   }
   return groups;
 }

@@ -8,7 +8,6 @@
  *
  * Planning again after a plan has been executed yields an empty plan.
  */
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import type { BrokerId, TopicPartition } from '../../common/base/units.ts';
 
 export interface PlannedBroker {
@@ -124,7 +123,7 @@ class Plan {
       sorted.map(({ id, rack, host }) => {
         const sharedHost = isShared(host) ? host : undefined;
         const name = JSON.stringify([rack, sharedHost]);
-        const location = getOrCreate(distinct, name, () => ({ index: distinct.size + 1, rack, sharedHost }));
+        const location = distinct.getOrInsertComputed(name, () => ({ index: distinct.size + 1, rack, sharedHost }));
         return [id, location];
       }),
     );
@@ -171,7 +170,7 @@ class Plan {
   #spreadOf(target: readonly BrokerId[]): Spread {
     const locations = target.map((id) => this.#locationOf(id)).sort((left, right) => left.index - right.index);
     const key = locations.map(({ index }) => index).join();
-    return getOrCreate(this.#spreads, key, () => ({
+    return this.#spreads.getOrInsertComputed(key, () => ({
       key,
       locations,
       score: scoreOf(locations),
@@ -285,7 +284,7 @@ class Plan {
     const removed = this.#locationOf(from);
     if (removed === added) return spread.score;
     const move = removed.index * (this.#locations.size + 1) + added.index;
-    return getOrCreate(spread.scoresAfterMove, move, () =>
+    return spread.scoresAfterMove.getOrInsertComputed(move, () =>
       scoreOf([...spread.locations.toSpliced(spread.locations.indexOf(removed), 1), added]),
     );
   }

@@ -1,4 +1,3 @@
-import { addToList } from '../../common/base/collections/maps.ts';
 import type { TopicPartition } from '../../common/base/units.ts';
 
 /** Groups partitions by topic, as requests contain them. `toPartition` converts each element of the list. */
@@ -8,7 +7,7 @@ export function groupByTopic<T extends TopicPartition, P>(
 ): { readonly name: string; readonly partitions: P[] }[] {
   const topics = new Map<string, P[]>();
   for (const element of list) {
-    addToList(topics, element.topic, toPartition(element));
+    topics.getOrInsert(element.topic, []).push(toPartition(element));
   }
   return [...topics].map(([name, partitions]) => ({ name, partitions }));
 }

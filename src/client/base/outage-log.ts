@@ -3,7 +3,6 @@
  * for it. Stalls with the same cause form one outage and share its lines.
  */
 import type { Clock, Timer } from '../../common/base/clock.ts';
-import { groupBy } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import type { ClientLog } from './client-log.ts';
 import type { Contact, Stall } from './contact.ts';
@@ -181,7 +180,7 @@ class Outage {
     const sinceMs = stalls.reduce((first, stall) => Math.min(first, stall.sinceMs), nowMs);
     this.#sinceMs = Math.min(this.#sinceMs, sinceMs);
     const errors = stalls.map(({ contact }) => contact.cause).filter((each) => each instanceof SluiceError);
-    const causes = [...groupBy(errors, kindOf).values()].slice(0, MAX_NAMED_CAUSES).map(([first]) => first!);
+    const causes = [...Map.groupBy(errors, kindOf).values()].slice(0, MAX_NAMED_CAUSES).map(([first]) => first!);
     const why = causes.map(describeFailure).join('; ') || describeFailure(stalls[0]!.contact.cause);
     const remedy = causes.length > 0 ? causes[0]!.remedy : NO_RESPONSE_HINT;
     this.#log.warn(

@@ -1,6 +1,5 @@
 /** The types and helpers for offset commits that consumers and transactions share. */
 
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { exactOffsetOf } from '../../common/base/exact-values.ts';
 import type { LeaderEpoch, Offset, TopicPartition } from '../../common/base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
@@ -59,7 +58,9 @@ export function topicsByRequest(offsets: readonly OffsetToCommit[]): { hasIds: b
   for (const each of offsets) {
     const { topic: name, topicId = ZERO_UUID } = each;
     const [topics, key] = topicId === ZERO_UUID ? [withNames, name] : [withIds, topicId];
-    getOrCreate(topics, key, (): CommitTopic => ({ name, topicId, partitions: [] })).partitions.push(toPartition(each));
+    topics
+      .getOrInsertComputed(key, (): CommitTopic => ({ name, topicId, partitions: [] }))
+      .partitions.push(toPartition(each));
   }
   return [withIds, withNames]
     .filter(({ size }) => size > 0)

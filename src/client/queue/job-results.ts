@@ -1,5 +1,4 @@
 /** Waits for jobs to finish. All calls for a partition share one long-poll request on a dedicated connection. */
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import type { Offset } from '../../common/base/units.ts';
@@ -67,7 +66,7 @@ export class JobResults {
     if (job === undefined || isFinished(job)) return job;
     signal.throwIfAborted();
     const { partition } = job;
-    const watcher = getOrCreate(this.#watchers, partition, () => new PartitionWatcher(this.#leaders, partition));
+    const watcher = this.#watchers.getOrInsertComputed(partition, () => new PartitionWatcher(this.#leaders, partition));
     const latest = await watcher.wait(id, job.offset, signal);
     if (latest === undefined || latest.offset === job.offset) return latest;
     // The job finished and its ID was reused between two requests.
@@ -104,7 +103,7 @@ class PartitionWatcher {
   wait(id: string, offset: Offset, signal: AbortSignal): Promise<DescribedJob | undefined> {
     return new Promise((resolve, reject) => {
       const waiter = { offset, resolve, reject };
-      getOrCreate(this.#waiters, id, () => new Set()).add(waiter);
+      this.#waiters.getOrInsertComputed(id, () => new Set()).add(waiter);
       onAbort(signal, () => {
         this.#remove(id, waiter);
         if (this.#waiters.size === 0) this.#interrupt();

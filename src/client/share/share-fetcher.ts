@@ -5,7 +5,6 @@
  */
 
 import type { Timer } from '../../common/base/clock.ts';
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import type { SluiceError } from '../../common/base/errors.ts';
 import { backoffMs, sleep, withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../../common/base/units.ts';
@@ -323,8 +322,7 @@ export class ShareFetcher {
   }
 
   #sessionAt(broker: BrokerId): ShareSession {
-    return getOrCreate(
-      this.#sessions,
+    return this.#sessions.getOrInsertComputed(
       broker,
       () => new ShareSession(this.#cluster, broker, this.#settings, this.#host),
     );

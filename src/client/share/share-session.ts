@@ -10,7 +10,6 @@
  * while there are locks to acknowledge.
  */
 
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { backoffMs } from '../../common/base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../../common/base/units.ts';
@@ -135,7 +134,10 @@ export class ShareSession {
 
   want(partition: SharedPartition): void {
     const key = keyOf(partition.topicId, partition.partition);
-    const known = getOrCreate(this.partitions, key, () => new LockedPartition(partition, () => this.#host.wakeUp()));
+    const known = this.partitions.getOrInsertComputed(
+      key,
+      () => new LockedPartition(partition, () => this.#host.wakeUp()),
+    );
     known.isWanted = true;
   }
 
@@ -636,7 +638,7 @@ function byTopic<T>(
 ): { topicId: Uuid; partitions: T[] }[] {
   const topics = new Map<Uuid, { topicId: Uuid; partitions: T[] }>();
   for (const each of partitions) {
-    const topic = getOrCreate(topics, each.topicId, () => ({ topicId: each.topicId, partitions: [] }));
+    const topic = topics.getOrInsertComputed(each.topicId, () => ({ topicId: each.topicId, partitions: [] }));
     topic.partitions.push(toEntry(each));
   }
   return [...topics.values()];

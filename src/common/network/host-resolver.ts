@@ -168,7 +168,7 @@ export class HostResolver {
 
   /** Joins the lookup in flight, or starts one. The returned function unsubscribes, and says if the listener was still waiting. */
   #query(host: string, listener: ResolveListener): () => boolean {
-    const state = this.#hosts.getOrCreate(host, () => ({}));
+    const state = this.#hosts.getOrInsertComputed(host, () => ({}));
     const isInFlight = state.pending !== undefined;
     state.pending ??= { startMs: this.#clock.monotonicMs(), listeners: new Set() };
     const { startMs, listeners } = state.pending;

@@ -46,7 +46,7 @@ export function checkPayloads(job: PayloadJob): PayloadVerdicts {
   const { message, bytes, lengths } = job;
   const { parsed, codecs } = entryOf(job);
   const key = message?.join() ?? '';
-  const codec = codecs.getOrCreate(key, () => parsed.codec(message === undefined ? {} : { message }));
+  const codec = codecs.getOrInsertComputed(key, () => parsed.codec(message === undefined ? {} : { message }));
   let end = bytes.byteOffset;
   const reasons = lengths.map((length) => {
     end += length;

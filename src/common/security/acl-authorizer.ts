@@ -2,7 +2,6 @@
  * An ACL-based authorizer, the counterpart of Kafka's StandardAuthorizer. A matching DENY takes precedence over any
  * ALLOW, and super users are allowed everything.
  */
-import { addToList, getOrCreate } from '../base/collections/maps.ts';
 import type { AccessControlEntryRecord } from '../protocol/state/metadata-records.ts';
 import { matchesHost } from './acl-hosts.ts';
 import { PatternType, Permission, type ResourceType, WILDCARD } from './acl-types.ts';
@@ -59,9 +58,9 @@ export class AclAuthorizer {
     const isPrefixed = patternType === PatternType.prefixed;
     const index = isPrefixed ? this.#prefixed : this.#literal;
     const key = keyOf(resourceType, resourceName);
-    addToList(index, key, acl);
+    index.getOrInsert(key, []).push(acl);
     if (!isPrefixed) return;
-    getOrCreate(this.#prefixLengths, resourceType, () => new Set()).add(resourceName.length);
+    this.#prefixLengths.getOrInsertComputed(resourceType, () => new Set()).add(resourceName.length);
   }
 
   decide(requester: Requester, operation: Operation, resourceType: ResourceType, resourceName: string): Decision {

@@ -40,7 +40,7 @@ const MAPPED_PREFIX_BITS = 96;
 
 function rangeOf(text: string): AddressRange | undefined {
   if (text.length > MAX_HOST_LENGTH) return undefined;
-  return ranges.getOrCreate(text, parseRange);
+  return ranges.getOrInsertComputed(text, parseRange);
 }
 
 function parseRange(text: string): AddressRange | undefined {

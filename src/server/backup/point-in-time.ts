@@ -2,7 +2,6 @@
  * Point-in-time recovery. Builds a manifest for a time between two backups, from the earlier backup plus the later
  * backup's records up to that time.
  */
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { inParallel } from '../../common/base/scheduling/semaphore.ts';
 import { type Offset, partitionName, type Timestamp } from '../../common/base/units.ts';
@@ -294,7 +293,7 @@ export function withOtherParts(beyond: readonly Commit[], all: readonly Commit[]
   const earliest = new Map<number, { epoch: number; beganAt: Timestamp }>();
   const undo = (commit: Commit): void => {
     undone.add(commit);
-    const first = getOrCreate(earliest, commit.producerId, () => ({ epoch: Infinity, beganAt: Infinity }));
+    const first = earliest.getOrInsertComputed(commit.producerId, () => ({ epoch: Infinity, beganAt: Infinity }));
     first.epoch = Math.min(first.epoch, commit.epoch);
     first.beganAt = Math.min(first.beganAt, commit.hasOwnEpoch ? -Infinity : commit.beganAt);
   };

@@ -1,4 +1,3 @@
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -21,7 +20,7 @@ export class InternalTopics {
   /** Creates an internal topic if it does not exist. Also resolves if there is no controller, so that the client can retry. */
   async ensure(topic: string): Promise<void> {
     if (this.#quorum.image().topics.byName.has(topic)) return;
-    const creating = getOrCreate(this.#creating, topic, () =>
+    const creating = this.#creating.getOrInsertComputed(topic, () =>
       this.#create(topic).finally(() => this.#creating.delete(topic)),
     );
     await creating;

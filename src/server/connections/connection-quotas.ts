@@ -5,7 +5,6 @@
  */
 import { assert } from '../../common/base/assert.ts';
 import { type Clock, systemClock } from '../../common/base/clock.ts';
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { burstSeconds, type QuotaWindows } from '../../common/security/quotas/quota-windows.ts';
 import { WindowedRate } from '../../common/security/quotas/windowed-rate.ts';
 import { type RecentMap, recentMeters } from '../system/recent-map.ts';
@@ -130,7 +129,7 @@ export class ConnectionQuotas {
     const brokerMs = protectedListeners.has(listener) ? 0 : this.#rate.delayMs(maxCreationsPerSecond, burstMs, nowMs);
     const own = listeners.get(listener);
     if (own === undefined) return brokerMs;
-    const rate = getOrCreate(this.#listenerRates, listener, () => new CreationRate());
+    const rate = this.#listenerRates.getOrInsertComputed(listener, () => new CreationRate());
     return Math.max(brokerMs, rate.delayMs(own.maxCreationsPerSecond, burstMs, nowMs));
   }
 

@@ -1,7 +1,5 @@
 /** Limits how many connections of one address are open without having authenticated. */
 
-import { getOrCreate } from '../../common/base/collections/maps.ts';
-
 interface Peer {
   readonly remoteAddress: string;
   readonly authenticated: boolean;
@@ -20,7 +18,7 @@ export class UnauthenticatedConnections {
   admits(connection: Peer): boolean {
     if (connection.authenticated) return true;
     const { remoteAddress } = connection;
-    const peers = getOrCreate(this.#byAddress, remoteAddress, () => new Set());
+    const peers = this.#byAddress.getOrInsertComputed(remoteAddress, () => new Set());
     if (peers.size >= this.#maxPerAddress) {
       for (const peer of peers) if (peer.authenticated) peers.delete(peer);
       if (peers.size >= this.#maxPerAddress) return false;

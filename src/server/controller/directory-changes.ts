@@ -1,6 +1,5 @@
 /** Handles failed and cordoned log directories, and replicas that have moved to another directory (KIP-858). */
 
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { pushAll } from '../../common/base/collections/push-all.ts';
 import type { BrokerId } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
@@ -111,7 +110,7 @@ export function assignReplicasToDirectories(
   const directories = request.directories.map(({ id, topics }): DirectoryResult => {
     const results = topics.map(({ topicId, partitions }): TopicResult => {
       const known = image.topics.byId.get(topicId);
-      const topic = known && getOrCreate(drafts, known, () => ({ ...known, partitions: [...known.partitions] }));
+      const topic = known && drafts.getOrInsertComputed(known, () => ({ ...known, partitions: [...known.partitions] }));
       const indices = partitions.map(({ partitionIndex }) => partitionIndex);
       return {
         topicId,

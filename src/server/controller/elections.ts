@@ -2,7 +2,6 @@
  * Elects leaders when a broker leaves, joins or restarts. Only replicas with all acknowledged records are elected,
  * unless the topic allows unclean elections.
  */
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import type { BrokerId } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -94,7 +93,7 @@ export function restartRecords(image: MetadataImage, brokerId: BrokerId, config:
     if (!isr.includes(brokerId) && !mayReturn) continue;
     const hasDirectory = isOnlineDirectory(image, brokerId, directoryOf(partition, brokerId));
     isOnlyCandidate = hasDirectory && (leader === NO_LEADER || (isr.length === 1 && isr[0] === brokerId));
-    const rules = getOrCreate(rulesByTopic, topic, () => partitionRules(image, topic, config, isUp));
+    const rules = rulesByTopic.getOrInsertComputed(topic, () => partitionRules(image, topic, config, isUp));
     const target = isOnlyCandidate ? isr : isr.filter((id) => id !== brokerId);
     const change = changePartition(topic, partitionId, { isr: target, election: electionFor(rules) }, rules);
     if (change !== undefined) records.push(change.record);

@@ -1,7 +1,6 @@
 /** Applies metadata records to an image. The result is the next image and the delta between the two. */
 
 import { assert, unreachable } from '../../common/base/assert.ts';
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import type { BrokerId, LeaderEpoch, Offset, ProducerId } from '../../common/base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import type {
@@ -216,8 +215,7 @@ class ImageBuilder {
 
   #setConfig({ resourceType, resourceName, name, value }: Readonly<ConfigRecord>): void {
     const key = configKey(resourceType, resourceName);
-    const configs = getOrCreate(
-      this.#configs,
+    const configs = this.#configs.getOrInsertComputed(
       key,
       () => new Map(this.#removedConfigs.has(key) ? [] : this.#from.configs.get(key)),
     );

@@ -1,6 +1,5 @@
 /** Applies the cluster metadata to this broker's partitions. */
 
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import type { BrokerId } from '../../common/base/units.ts';
 import { ZERO_UUID } from '../../common/base/uuid.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../common/config-names/system-topics.ts';
@@ -144,7 +143,7 @@ function configsOf(
   const resolved = new Map<boolean, ReplicaConfig>();
   return (partition) => {
     const isSole = isSoleReplica(partition, target.brokerId);
-    return getOrCreate(resolved, isSole, () => resolveConfig(target, image, topic, isSole));
+    return resolved.getOrInsertComputed(isSole, () => resolveConfig(target, image, topic, isSole));
   };
 }
 

@@ -1,5 +1,4 @@
 import type { Clock } from '../../common/base/clock.ts';
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import { messageOf, SluiceError, systemErrorCode } from '../../common/base/errors.ts';
 import type { Logger } from '../../common/base/logging/logger.ts';
 import { inParallel } from '../../common/base/scheduling/semaphore.ts';
@@ -386,7 +385,7 @@ export class Replicas implements ServedPartitions {
   }
 
   #store<Hosted extends HostedPartition>({ topic, partition }: PartitionId, hosted: Hosted): Hosted {
-    const partitions = getOrCreate(this.#topics, topic, () => new Map());
+    const partitions = this.#topics.getOrInsertComputed(topic, () => new Map());
     this.#forget(partitions.get(partition));
     partitions.set(partition, hosted);
     if (hosted instanceof Partition) {

@@ -1,5 +1,4 @@
 /** Counters for this broker's partitions since startup, as plain numbers. A metrics scrape reads them. */
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 
 export class TopicStatistics {
   recordsIn = 0;
@@ -27,6 +26,6 @@ export class ReplicaStatistics {
   isrExpands = 0;
 
   topic(name: string): TopicStatistics {
-    return getOrCreate(this.topics, name, () => new TopicStatistics());
+    return this.topics.getOrInsertComputed(name, () => new TopicStatistics());
   }
 }

@@ -218,7 +218,7 @@ export const POLICY_CONFIGS = CONFIGS.filter(({ policy }) => policy !== undefine
 
 /** The first matching row wins. */
 export function configRules(name: string): typeof PLAIN_CONFIG {
-  return found.getOrCreate(name, () => CONFIGS.find(({ pattern }) => pattern.test(name)) ?? PLAIN_CONFIG);
+  return found.getOrInsertComputed(name, () => CONFIGS.find(({ pattern }) => pattern.test(name)) ?? PLAIN_CONFIG);
 }
 
 export function patternOf(name: string): RegExp {

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import type { QuotaWindows } from '../../common/security/quotas/quota-windows.ts';
 import { heapBudgetBytes } from './process/process-memory.ts';
 
@@ -43,6 +42,6 @@ export class RecentMap<Value> {
       this.#recent = new Map();
       this.#sinceMs = nowMs;
     }
-    return getOrCreate(this.#recent, key, () => this.#older.get(key) ?? this.#create());
+    return this.#recent.getOrInsertComputed(key, () => this.#older.get(key) ?? this.#create());
   }
 }

@@ -3,7 +3,6 @@
  * watchers are called.
  */
 import { unreachable } from '../../common/base/assert.ts';
-import { getOrCreate } from '../../common/base/collections/maps.ts';
 import type { WatchedPaths } from './messages.ts';
 import type { WatchEvent, Watcher } from './zookeeper.ts';
 
@@ -22,7 +21,7 @@ export class Watches {
 
   add(kind: WatchKind, path: string, watcher: Watcher): void {
     const byPath = this.#watchers[kind];
-    getOrCreate(byPath, path, () => new Set()).add(watcher);
+    byPath.getOrInsertComputed(path, () => new Set()).add(watcher);
   }
 
   /** Removes and returns the watchers of an event, each once. */

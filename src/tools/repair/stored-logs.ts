@@ -1,6 +1,5 @@
 /** Scans log directories for live and stray partition logs, without modifying them. */
 
-import { addToList } from '../../common/base/collections/maps.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import type { FileSystem } from '../../common/base/files/file-system.ts';
 import type { Offset, TopicPartition } from '../../common/base/units.ts';
@@ -96,7 +95,7 @@ export function groupLogs<Key>(logs: readonly StoredLog[], keyOf: (log: StoredLo
   const groups = new Map<Key, StoredLog[]>();
   for (const log of logs) {
     const key = keyOf(log);
-    addToList(groups, key, log);
+    groups.getOrInsert(key, []).push(log);
   }
   return groups;
 }

@@ -1,5 +1,4 @@
 /** Accounts for every record and job. The service only reports events, so that its heap does not grow with them. */
-import { getOrCreate } from '../../../src/common/base/collections/maps.ts';
 
 /** A failure explains a repeat if it is reported at most this long before or after it. */
 const CAUSE_MS = 60_000;
@@ -29,7 +28,7 @@ export function account(events: readonly TimedEvent[]): Account {
   const failuresMs: number[] = [];
   for (const event of events) {
     if (event.type === 'write') writes.set(event.id, event);
-    else if (event.type === 'read') getOrCreate(reads, `${event.id} for ${event.reader}`, () => []).push(event);
+    else if (event.type === 'read') reads.getOrInsert(`${event.id} for ${event.reader}`, []).push(event);
     else failuresMs.push(event.timeMs);
   }
   const counts = {

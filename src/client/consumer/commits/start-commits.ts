@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/maps.ts';
 import { type AssignedPartition, offsetsToCommit } from '../assignment/assigned-partition.ts';
 import type { AssignedPartitions } from '../assignment/assigned-partitions.ts';
 import type { OffsetManager } from './offset-manager.ts';
@@ -32,7 +31,7 @@ export class StartCommits {
         this.#offsetManager.needsStart(each),
     );
     this.#inTransactions.add(own);
-    for (const partitions of groupBy(due, ({ topic }) => topic).values()) this.#commit(partitions);
+    for (const partitions of Map.groupBy(due, ({ topic }) => topic).values()) this.#commit(partitions);
     return this.#inFlight.get(own);
   }
 

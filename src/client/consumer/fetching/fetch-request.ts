@@ -1,6 +1,5 @@
 /** Builds fetch requests from the fields of a fetch session, and finds the partitions in a response. */
 
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { fetch } from '../../../common/protocol/apis/fetch.ts';
@@ -78,7 +77,7 @@ export class FetchResponseIndex {
   constructor(response: FetchResponse) {
     for (const { topic, topicId, partitions } of response.responses) {
       const [index, key] = topicId === ZERO_UUID ? [this.#byName, topic] : [this.#byId, topicId];
-      const found = getOrCreate(index, key, () => new Map());
+      const found = index.getOrInsertComputed(key, () => new Map());
       // A topic may occur several times, because a broker responds in the order of its partition rotation.
       for (const each of partitions) found.set(each.partitionIndex, each);
     }

@@ -2,7 +2,6 @@
  * A fetch session with one broker (KIP-227). The broker remembers the partitions of a session, so that a request
  * lists only changes, and a response only partitions with new records. This class does no I/O.
  */
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
@@ -129,7 +128,11 @@ function byTopic<P>(entries: readonly SessionPartition[], partition: (entry: Ses
   const topics = new Map<Uuid, { topic: string; topicId: Uuid; partitions: P[] }>();
   for (const entry of entries) {
     const key = `${entry.topicId}/${entry.topic}`;
-    const topic = getOrCreate(topics, key, () => ({ topic: entry.topic, topicId: entry.topicId, partitions: [] }));
+    const topic = topics.getOrInsertComputed(key, () => ({
+      topic: entry.topic,
+      topicId: entry.topicId,
+      partitions: [],
+    }));
     topic.partitions.push(partition(entry));
   }
   return [...topics.values()];

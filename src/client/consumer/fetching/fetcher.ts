@@ -5,7 +5,6 @@
  */
 
 import type { Timer } from '../../../common/base/clock.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { SluiceError } from '../../../common/base/errors.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import { type BrokerId, partitionName } from '../../../common/base/units.ts';
@@ -254,7 +253,7 @@ export class Fetcher {
       } else if (needsValidation(position, topic)) {
         unvalidated.push({ position, topic });
       } else {
-        getOrCreate(byBroker, source, () => []).push({ position, topic });
+        byBroker.getOrInsert(source, []).push({ position, topic });
       }
     }
     if (unvalidated.length > 0) this.#recovery.validate(unvalidated);
@@ -285,7 +284,7 @@ export class Fetcher {
 
   #fetchesFrom(broker: BrokerId): BrokerFetches {
     const create = () => new BrokerFetches(broker, this.#context, this.#responses, () => this.#afterResponse());
-    return getOrCreate(this.#brokers, broker, create);
+    return this.#brokers.getOrInsertComputed(broker, create);
   }
 
   /**

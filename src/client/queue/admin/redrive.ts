@@ -1,7 +1,6 @@
 /** Redrives a share group's dead letters to the partitions that the original records came from. */
 
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { exactTimestampOf } from '../../../common/base/exact-values.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../../common/base/units.ts';
@@ -334,7 +333,7 @@ class Redrive {
     const bySource = new Map<string, FoundDeadLetter[]>();
     for (const found of deadLetters) {
       const source = partitionName(found.letter.topic, found.letter.partition);
-      if (this.#sources.has(source)) getOrCreate(bySource, source, () => []).push(found);
+      if (this.#sources.has(source)) bySource.getOrInsert(source, []).push(found);
       else problems.set(found.record.offset, `the group does not read ${source}`);
     }
     return bySource.values();

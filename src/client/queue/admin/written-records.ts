@@ -4,7 +4,6 @@
  */
 
 import { createHash } from 'node:crypto';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { partitionName, type Timestamp, type TopicPartition } from '../../../common/base/units.ts';
 import { isKeptHeader } from '../../../common/records/dead-letter.ts';
 import { JOB_RETRIED_HEADER } from '../../../common/records/job-headers.ts';
@@ -30,7 +29,7 @@ export class WrittenRecords {
 
   /** Whether the partition has a matching record. Each record matches once, because jobs can have identical content. */
   async take({ topic, partition }: TopicPartition, record: RecordView): Promise<boolean> {
-    const counts = await getOrCreate(this.#counts, partitionName(topic, partition), () =>
+    const counts = await this.#counts.getOrInsertComputed(partitionName(topic, partition), () =>
       this.#count({ topic, partition }),
     );
     const digest = digestOf(record);

@@ -5,7 +5,7 @@ import { BoundedMap } from './bounded-map.ts';
 test('evicts the least recently set entries', () => {
   const map = new BoundedMap<string, number>(3);
   for (const key of 'abcdecfg') map.set(key, 1);
-  assert.deepEqual([map.getOrCreate('c', () => 2), map.getOrCreate('h', () => 2)], [1, 2]);
+  assert.deepEqual([map.getOrInsertComputed('c', () => 2), map.getOrInsertComputed('h', () => 2)], [1, 2]);
   assert.deepEqual([...map.keys()], ['f', 'g', 'h']);
 });
 
@@ -16,4 +16,13 @@ test('evicts entries above maxWeight, but always keeps the newest entry', () => 
   assert.deepEqual([...map.set('d', 11).keys()], ['d']);
   map.clear();
   assert.equal(map.weight, 0);
+});
+
+test('getOrInsert and getOrInsertComputed respect the size limit', () => {
+  const map = new BoundedMap<string, number>(1);
+  map.getOrInsert('a', 1);
+  map.getOrInsert('b', 2);
+  assert.deepEqual([...map], [['b', 2]]);
+  map.getOrInsertComputed('c', () => 3);
+  assert.deepEqual([...map], [['c', 3]]);
 });

@@ -53,8 +53,13 @@ export class BoundedMap<Key, Value> extends Map<Key, Value> {
     super.clear();
   }
 
-  getOrCreate(key: Key, create: (key: Key) => Value): Value {
+  /** The inherited method would bypass `set`, and with it the limits. */
+  override getOrInsertComputed(key: Key, create: (key: Key) => Value): Value {
     if (!this.has(key)) this.set(key, create(key));
     return this.get(key)!;
+  }
+
+  override getOrInsert(key: Key, value: Value): Value {
+    return this.getOrInsertComputed(key, () => value);
   }
 }

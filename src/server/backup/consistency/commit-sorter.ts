@@ -2,7 +2,6 @@
  * Decides which commits fall after a consistency point. A transaction is included if any of its markers is below the
  * consistency point's end offsets.
  */
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { Offset, ProducerId } from '../../../common/base/units.ts';
 import type { Commit } from './commits.ts';
 
@@ -31,7 +30,7 @@ export class CommitSorter {
 
   add(name: string, commit: Commit): void {
     if (isBelow(this.#before, name, commit.offset)) return;
-    const { early, late } = getOrCreate(this.#producers, commit.producerId, () => ({ early: [], late: [] }));
+    const { early, late } = this.#producers.getOrInsertComputed(commit.producerId, () => ({ early: [], late: [] }));
     (isBelow(this.#point, name, commit.offset) ? early : late).push({ ...commit, name });
   }
 
@@ -52,8 +51,7 @@ export class CommitSorter {
       );
       if (unclear.length > 0) isCertain = false;
       const counted = beforeGap(early, rest, unclear);
-      for (const commit of rest)
-        if (!counted.includes(commit)) getOrCreate(undone, commit.name, () => []).push(commit.offset);
+      for (const commit of rest) if (!counted.includes(commit)) undone.getOrInsert(commit.name, []).push(commit.offset);
     }
     return { undone, isCertain };
   }

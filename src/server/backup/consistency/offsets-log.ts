@@ -4,7 +4,6 @@
  */
 
 import { listTopics } from '../../../client/admin/topics.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { offsetFields } from '../../../common/base/exact-values.ts';
 import type { Offset, ProducerId } from '../../../common/base/units.ts';
@@ -70,7 +69,7 @@ export async function readOffsetsCommits(
         fetchOffset = batch.lastOffset(records, at) + 1;
         const [bits, producerId] = [batch.attributes(records, at), batch.producerId(records, at)];
         if (!batch.isTransactional(bits)) continue;
-        const [commit, offsets] = [finder.next(records, at), getOrCreate(open, producerId, () => [])];
+        const [commit, offsets] = [finder.next(records, at), open.getOrInsert(producerId, [])];
         if (commit !== undefined && commit.offset >= log.end) commits.push({ ...commit, name, offsets });
         if (batch.isControl(bits)) open.delete(producerId);
         else for (const offset of offsetsIn(records, at)) offsets.push(offset);
@@ -83,7 +82,7 @@ export async function readOffsetsCommits(
 export function withCommittedOffsets(groups: readonly SavedGroup[], commits: readonly OffsetsCommit[]): SavedGroup[] {
   const byId = new Map(groups.map(({ id, offsets }) => [id, new Map(offsets.map((each) => [nameOf(each), each]))]));
   for (const { group, ...offset } of commits.flatMap(({ offsets }) => offsets))
-    getOrCreate(byId, group, () => new Map()).set(nameOf(offset), offset);
+    byId.getOrInsertComputed(group, () => new Map()).set(nameOf(offset), offset);
   return Array.from(byId, ([id, offsets]) => ({
     id,
     offsets: [...offsets.values()].filter(({ offset }) => offset >= 0),

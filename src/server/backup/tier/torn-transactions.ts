@@ -2,7 +2,6 @@
  * Without a backup's consistency point, each partition ends at its own last upload. Finds transactions that committed
  * in one partition after the end of another partition that their producer writes to.
  */
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import { type ProducerId, partitionName, type Timestamp } from '../../../common/base/units.ts';
@@ -42,7 +41,7 @@ async function checkTornTransactions(job: PlanningJob, store: ObjectStore, scope
     producerEnds({ ...job, signal }, store, log),
   );
   const byProducer = new Map<ProducerId, ProducerEnd[]>();
-  for (const end of ends.flat()) getOrCreate(byProducer, end.producerId, () => []).push(end);
+  for (const end of ends.flat()) byProducer.getOrInsert(end.producerId, []).push(end);
   if (byProducer.size === 0) return;
   for (const [at, log] of scope.options.allowGaps ? [] : logs.entries()) {
     const others = new Map(

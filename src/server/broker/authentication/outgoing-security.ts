@@ -1,7 +1,6 @@
 /** TLS and SASL for connections to other brokers and controllers, from the settings of the target listener. */
 
 import type { Clock } from '../../../common/base/clock.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import type { Random } from '../../../common/base/random.ts';
@@ -89,7 +88,7 @@ function tokenSource(config: BrokerConfig, listener: string, dependencies: Outgo
   const { tokenSources } = dependencies;
   // Secrets in `sasl.jaas.config` can change while the broker runs.
   const key = `${listener} ${config.getForListener(listener, 'sasl.jaas.config', OAUTHBEARER)}`;
-  return getOrCreate(tokenSources, key, () =>
+  return tokenSources.getOrInsertComputed(key, () =>
     tokenSourceOf(loginSettings(config, listener), { ...dependencies, send: sendHttpRequest }),
   );
 }

@@ -1,7 +1,6 @@
 /** The TLS settings of a listener, and of connections to other brokers and to ZooKeeper. */
 
 import { type ConnectionOptions, createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import {
@@ -57,11 +56,11 @@ const parsedTls = new WeakMap<BrokerConfig, Map<string, ParsedTls>>();
 
 /** For connections of this broker to `listener` on another broker. A renewed file applies to the next call. */
 export function interBrokerTls(config: BrokerConfig, listener: string, files: Files): ConnectionOptions {
-  const byListener = getOrCreate(parsedTls, config, () => new Map());
+  const byListener = parsedTls.getOrInsertComputed(config, () => new Map());
   const parsed = byListener.get(listener);
   if (parsed !== undefined && isUnchanged(parsed, files)) return parsed.options;
   const contents = new Map<string, Buffer>();
-  const readFile = (path: string): Buffer => getOrCreate(contents, path, () => files.readFile(path));
+  const readFile = (path: string): Buffer => contents.getOrInsertComputed(path, () => files.readFile(path));
   const options = checked(`listener ${listener}`, clientTlsOptions(listenerSettings(config, listener, { readFile })));
   byListener.set(listener, { options, contents });
   return options;

@@ -1,5 +1,4 @@
 import type { Clock, Timer } from '../../../common/base/clock.ts';
-import { addToList, getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
@@ -130,8 +129,7 @@ export class DirectoryReporter {
     const actual = new Map<string, Uuid[]>();
     for (const { id, online: isOnline, logs, unopened } of directories) {
       if (!isOnline || id === undefined) continue;
-      for (const { topic, partition } of [...logs, ...unopened.values()])
-        getOrCreate(actual, topic, () => [])[partition] = id;
+      for (const { topic, partition } of [...logs, ...unopened.values()]) actual.getOrInsert(topic, [])[partition] = id;
     }
     const outdated = directories.flatMap(({ formerIds = [] }) => formerIds);
     const defaultDirectory = online.length === 1 ? online[0]! : UNASSIGNED_DIRECTORY;
@@ -187,8 +185,8 @@ export class DirectoryReporter {
 function groupByDirectory(assignments: readonly Assignment[]): AssignReplicasToDirsRequest['directories'] {
   const directories = new Map<Uuid, Map<Uuid, { partitionIndex: number }[]>>();
   for (const { topicId, partition, directory } of assignments) {
-    const topics = getOrCreate(directories, directory, () => new Map<Uuid, { partitionIndex: number }[]>());
-    addToList(topics, topicId, { partitionIndex: partition });
+    const topics = directories.getOrInsertComputed(directory, () => new Map<Uuid, { partitionIndex: number }[]>());
+    topics.getOrInsert(topicId, []).push({ partitionIndex: partition });
   }
   return [...directories].map(([id, topics]) => ({
     id,

@@ -1,6 +1,5 @@
 /** All request handlers. ApiVersions lists those that its listener serves. */
 
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { ApiVersionsResponse } from '../../../common/protocol/apis/api-versions.ts';
 import type { PeerVersions } from '../../connections/nodes/node-connection.ts';
 import { withAdmission } from '../admission/admission.ts';
@@ -259,7 +258,7 @@ export function createHandlers(services: BrokerServices): Handler[] {
     if (ofController !== knownController) known.clear();
     knownController = ofController;
     const key = `${listener} ${peer} ${services.quorum.peers !== undefined}`;
-    return getOrCreate(known, key, () => supportedApis(listener, peer));
+    return known.getOrInsertComputed(key, () => supportedApis(listener, peer));
   };
   handlers.push(handleApiVersions(services, knownApis));
   return handlers;

@@ -4,7 +4,6 @@
  * evidence for diagnostics, and is not persisted.
  */
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../../common/base/units.ts';
 import type { CommittedOffset } from './offsets/committed-offsets.ts';
 
@@ -131,7 +130,7 @@ export class MemberTurnover {
     const lookups = this.#topics.flatMap((topic) =>
       Array.from(offsets.get(topic) ?? [], async ([partition, { offset }]) => {
         const endOffset = (await this.#endOffsetOf({ topic, partition })) ?? -Infinity;
-        if (endOffset > offset) getOrCreate(endOffsets, topic, () => [])[partition] = endOffset;
+        if (endOffset > offset) endOffsets.getOrInsert(topic, [])[partition] = endOffset;
       }),
     );
     await Promise.all(lookups);

@@ -3,7 +3,6 @@
  * rebalances.
  */
 import type { Clock } from '../../../common/base/clock.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { Timestamp } from '../../../common/base/units.ts';
 import { type Departure, type EndOffsetOf, MemberTurnover } from './member-turnover.ts';
@@ -82,7 +81,7 @@ export class Rebalances {
   }
 
   #turnoverOf(groupId: string): MemberTurnover {
-    return getOrCreate(this.#turnovers, groupId, () => new MemberTurnover(this.#endOffsetOf));
+    return this.#turnovers.getOrInsertComputed(groupId, () => new MemberTurnover(this.#endOffsetOf));
   }
 }
 

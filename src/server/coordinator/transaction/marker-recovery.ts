@@ -12,7 +12,6 @@
  * Until a producer is reconciled, it cannot write, and the coordinator neither changes its state nor sends its markers.
  * All this applies only to partitions whose sole replica is on this broker, and only if the same is true of the transaction log.
  */
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { type BrokerId, type ProducerId, partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../common/config-names/system-topics.ts';
@@ -69,7 +68,7 @@ export class MarkerRecovery {
       if (!this.#isSoleReplica(log)) continue;
       for (const { producerId, producerEpoch, coordinatorEpoch } of log.producers.transactional()) {
         if (producerId >= FIRST_COPIED_PRODUCER_ID) continue;
-        const producer = getOrCreate(this.#pending, producerId, () => ({ highestEpoch: 0, open: [] }));
+        const producer = this.#pending.getOrInsertComputed(producerId, () => ({ highestEpoch: 0, open: [] }));
         producer.highestEpoch = Math.max(producer.highestEpoch, producerEpoch);
         const position = positionIn(log, producerId);
         if (position !== undefined)

@@ -4,7 +4,6 @@
  * the markers of others. Markers that are due while all these requests are in flight are sent together in the next one.
  */
 import type { Clock } from '../../../common/base/clock.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
@@ -91,7 +90,7 @@ export class MarkerSender {
         const partition = known?.[id];
         if (partition === undefined) continue;
         const leader = brokers.has(partition.leader) ? partition.leader : NO_LEADER;
-        const group = getOrCreate(groups, leader, () => new Map<string, Set<number>>());
+        const group = groups.getOrInsertComputed(leader, () => new Map<string, Set<number>>());
         group.set(topic, (group.get(topic) ?? new Set<number>()).add(id));
       }
     }
@@ -99,7 +98,11 @@ export class MarkerSender {
   }
 
   #enqueue(leader: BrokerId, marker: Marker, partitions: PartitionsByTopic): Promise<PartitionsByTopic | 'fenced'> {
-    const queue = getOrCreate(this.#queues, leader, () => ({ markers: [], requestsInFlight: 0, isScheduled: false }));
+    const queue = this.#queues.getOrInsertComputed(leader, () => ({
+      markers: [],
+      requestsInFlight: 0,
+      isScheduled: false,
+    }));
     return new Promise((settle) => {
       queue.markers.push({ marker, partitions, settle });
       if (queue.requestsInFlight === 0) void this.#sendQueued(leader, queue);

@@ -136,7 +136,7 @@ export class RecordStream {
   #offerSnapshot(image: MetadataImage): StreamRead {
     const id = { offset: image.offset + 1, epoch: this.#epoch };
     const key = keyOf(id);
-    this.#snapshots.getOrCreate(key, () => ({ image, content: undefined }));
+    this.#snapshots.getOrInsertComputed(key, () => ({ image, content: undefined }));
     return { kind: 'snapshot', id };
   }
 

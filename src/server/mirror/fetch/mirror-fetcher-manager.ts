@@ -1,6 +1,5 @@
 /** The per-broker entry point for mirroring records. */
 import type { Timer } from '../../../common/base/clock.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
 import type { MirrorDefinition } from '../../config/mirrors.ts';
@@ -43,7 +42,7 @@ export class MirrorFetcherManager {
       ...context,
       changeState: (partition, change) => this.#stateChanges.run(() => this.#changeState(partition, change)),
       loopCount: () => [...this.#links.values()].reduce((sum, link) => sum + link.loopCount, 0),
-      rateShares: (mirror) => getOrCreate(this.#shares, mirror.name, () => this.#countLeaders(mirror)),
+      rateShares: (mirror) => this.#shares.getOrInsertComputed(mirror.name, () => this.#countLeaders(mirror)),
     };
     this.#isBlocked = whyNoMirrors(context.image()) !== undefined;
   }
@@ -112,8 +111,7 @@ export class MirrorFetcherManager {
     if (found === undefined) return;
     const { state, mirror } = found;
     this.#unsealed.delete(partition);
-    const mirrored = getOrCreate(
-      this.#mirroredPartitions,
+    const mirrored = this.#mirroredPartitions.getOrInsertComputed(
       partition,
       () => new MirroredPartition(partition, state, this.#context),
     );

@@ -9,7 +9,6 @@ import type { BrokerConnection } from '../../../client/cluster/broker-connection
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import { listOffsetsAt } from '../../../client/cluster/list-offsets.ts';
 import { type TopicInfo, topicInfo } from '../../../client/cluster/metadata-cache.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
@@ -169,7 +168,7 @@ export class SourceLink implements LoopContext {
     } else if (leader < 0) {
       mirrored.fail(brokerError(ErrorCode.LEADER_NOT_AVAILABLE, 'the source'));
     } else {
-      const loop = getOrCreate(this.#loops, leader, () => new FetchLoop(leader, this));
+      const loop = this.#loops.getOrInsertComputed(leader, () => new FetchLoop(leader, this));
       if (!loop.mirroredPartitions.has(mirrored))
         this.#mirroredPartitions.get(mirrored)?.mirroredPartitions.delete(mirrored);
       this.#mirroredPartitions.set(mirrored, loop);

@@ -1,6 +1,5 @@
 /** Mirrors each group's offsets until consumers on this cluster start using the group. */
 import type { ListedGroup } from '../../../client/admin/groups.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { isQueue } from '../../../common/config-names/queues.ts';
 import type { ShareProgress } from '../../../common/protocol/apis/sluice-export-progress.ts';
 import { topicConfigsOf } from '../../metadata/image.ts';
@@ -66,7 +65,7 @@ export class GroupSyncer {
       // Skip the final round: a partial promotion reads only the commits for its own topics.
       if (own === undefined || isLast) return;
       const positions = await readPositions(scope, own);
-      getOrCreate(this.#uses, own.id, () => new LastUse()).observe(positions, mayHaveMembers(own));
+      this.#uses.getOrInsertComputed(own.id, () => new LastUse()).observe(positions, mayHaveMembers(own));
       notes.push(noteIfAhead(scope, own, positions));
     };
     // A queue's share group is named after the queue, and has configs even before its first worker starts.
@@ -136,7 +135,7 @@ export class GroupSyncer {
     configured: Set<string>,
   ): Promise<SyncResult> {
     const { id } = group;
-    const written = getOrCreate(this.#written, id, () => ({
+    const written = this.#written.getOrInsertComputed(id, () => ({
       commits: new WrittenPositions<Commit>(this.#mayRewind),
       progress: new WrittenPositions<ShareProgress>(this.#mayRewind),
       rhythm: new CommitRhythm(),

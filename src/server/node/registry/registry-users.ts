@@ -1,7 +1,6 @@
 /** Authenticates schema registry requests, with the same credentials as one of the broker's listeners. */
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { suppressRepeats } from '../../../common/base/logging/limited-logger.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { sleep } from '../../../common/base/scheduling/waiting.ts';
@@ -121,7 +120,7 @@ export class RegistryUsers {
   }
 
   #sessionOf(principal: Principal): SessionSlots {
-    return getOrCreate(this.#sessions, principal, () => newSession(principal));
+    return this.#sessions.getOrInsertComputed(principal, () => newSession(principal));
   }
 
   async #redeem(ticket: string, principal: Principal): Promise<SessionSlots> {

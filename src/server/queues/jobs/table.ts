@@ -1,6 +1,5 @@
 /** The in-memory job table of one group on one partition. Its `TableOwner` persists the changes. */
 import { Fifo } from '../../../common/base/collections/fifo.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import type { ChangeEntry, Seed, SnapshotItem } from '../../../common/protocol/state/job-state-record.ts';
@@ -133,7 +132,7 @@ export class Table implements JobTable {
   #indexId(id: IdHash, offset: Offset): void {
     const replaced = this.#ids.set(id, offset);
     if (replaced !== undefined && this.#rows.seek(replaced) && !isFinished(this.#rows.get(Column.state)))
-      getOrCreate(this.#shadowed, id.join(), () => new Set()).add(replaced);
+      this.#shadowed.getOrInsertComputed(id.join(), () => new Set()).add(replaced);
   }
 
   /** Call this when the current row finishes or is removed. Returns its ID if it was shadowed. */

@@ -4,7 +4,6 @@
  */
 
 import type { Clock } from '../../../common/base/clock.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import type { LeaderCounts } from '../../../common/protocol/apis/sluice-describe-queues.ts';
 import type { ErrorCode } from '../../../common/protocol/error-codes.ts';
@@ -96,7 +95,7 @@ async function firstTimestampAt(
   idle: UnopenedPartition,
   offset: Offset,
 ): Promise<Timestamp | undefined> {
-  const times = getOrCreate(knownTimes, idle, () => new Map<Offset, Timestamp>());
+  const times = knownTimes.getOrInsertComputed(idle, () => new Map<Offset, Timestamp>());
   if (times.has(offset)) return times.get(offset);
   const { batches } = (await logs.peek(idle.log, (log) => readIdleLog(log, { offset, maxBytes: 1 }))) ?? {};
   if (batches === undefined) return undefined;

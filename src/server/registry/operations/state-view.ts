@@ -1,4 +1,3 @@
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { RegistryState, SchemaVersion } from '../store/registry-state.ts';
 import { effectiveConfig, type RegistryConfig } from './settings.ts';
 
@@ -13,11 +12,11 @@ export class StateView {
   }
 
   versions(subject: string): readonly SchemaVersion[] {
-    return getOrCreate(this.#versions, subject, () => this.#state.versions(subject));
+    return this.#versions.getOrInsertComputed(subject, () => this.#state.versions(subject));
   }
 
   config(subject: string): RegistryConfig {
-    return getOrCreate(this.#configs, subject, () => effectiveConfig(this.#state, subject));
+    return this.#configs.getOrInsertComputed(subject, () => effectiveConfig(this.#state, subject));
   }
 
   holdsIn(state: RegistryState): boolean {

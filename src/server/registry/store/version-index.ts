@@ -1,4 +1,3 @@
-import { addToList } from '../../../common/base/collections/maps.ts';
 import type { SchemaVersion } from './registry-state.ts';
 
 const NONE: readonly SchemaVersion[] = [];
@@ -31,7 +30,7 @@ export class VersionIndex<Key> {
       else list.splice(list.indexOf(before!), 1);
     }
     for (const key of after === undefined ? [] : this.#keysOf(after)) {
-      addToList(lists, key, after!);
+      lists.getOrInsert(key, []).push(after!);
     }
   }
 

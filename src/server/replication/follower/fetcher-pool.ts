@@ -1,5 +1,4 @@
 import { assert } from '../../../common/base/assert.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import type { Partition } from '../partition.ts';
 import type { FetcherDependencies } from './fetcher-dependencies.ts';
@@ -63,7 +62,10 @@ export class FetcherPool {
 
   #fetcherFor(leader: BrokerId, partition: Partition): ReplicaFetcher {
     const key = `${leader}/${fetcherNumber(partition, this.#dependencies.fetchersPerLeader())}`;
-    return getOrCreate(this.#fetchers, key, () => new ReplicaFetcher(leader, this.#dependencies, this.#truncations));
+    return this.#fetchers.getOrInsertComputed(
+      key,
+      () => new ReplicaFetcher(leader, this.#dependencies, this.#truncations),
+    );
   }
 }
 

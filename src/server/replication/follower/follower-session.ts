@@ -1,4 +1,3 @@
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { fetch } from '../../../common/protocol/apis/fetch.ts';
@@ -125,10 +124,10 @@ export class FollowerSession {
       const { position } = followed;
       followed.sentPosition = position;
       followed.sentInRequest = number;
-      const known = getOrCreate(this.#partitions, topicId, () => new Map());
+      const known = this.#partitions.getOrInsertComputed(topicId, () => new Map());
       if (!known.has(partition)) this.#partitionCount++;
       known.set(partition, followed);
-      const partitions = getOrCreate(topics, topicId, () => []);
+      const partitions = topics.getOrInsert(topicId, []);
       partitions.push({
         partition,
         currentLeaderEpoch: followed.leaderEpoch,

@@ -1,4 +1,3 @@
-import { addToList } from '../../../common/base/collections/maps.ts';
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { describeLogDirs } from '../../../common/protocol/apis/describe-log-dirs.ts';
 import type { NodeConnection } from '../../connections/nodes/node-connection.ts';
@@ -11,7 +10,7 @@ export async function askLogSizes(
   connect: () => Promise<NodeConnection>,
 ): Promise<Map<string, number>> {
   const byTopic = new Map<string, number[]>();
-  for (const { topic, partition } of partitions) addToList(byTopic, topic, partition);
+  for (const { topic, partition } of partitions) byTopic.getOrInsert(topic, []).push(partition);
   const request = { topics: Array.from(byTopic, ([topic, partitions]) => ({ topic, partitions })) };
   const connection = await connect();
   try {

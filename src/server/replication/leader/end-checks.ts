@@ -9,7 +9,6 @@
  * Kafka becomes leader immediately. KIP-966 proposes that its controller compare the logs.
  */
 import type { Timer } from '../../../common/base/clock.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { NodeConnection } from '../../connections/nodes/node-connection.ts';
@@ -122,7 +121,7 @@ export class EndChecks implements EndChecker {
         .filter(({ brokerId }) => waitedMs < MAX_ACTIVATION_WAIT_MS || brokers.isActive(brokerId))
         .sort((left, right) => right.epoch - left.epoch || right.endOffset - left.endOffset);
       if (longest === undefined || waitedMs >= MAX_CHECK_MS) leading.push(partition);
-      else if (brokers.isActive(longest.brokerId)) getOrCreate(handovers, longest.brokerId, () => []).push(check);
+      else if (brokers.isActive(longest.brokerId)) handovers.getOrInsert(longest.brokerId, []).push(check);
     }
     for (const [brokerId, checks] of handovers) void this.#compareWith(brokerId, checks);
     for (const partition of leading) partition.leadAfterCheck();

@@ -1,5 +1,4 @@
 import type { Clock, Timer } from '../../../common/base/clock.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { type Backoff, backoffMs } from '../../../common/base/scheduling/waiting.ts';
@@ -139,7 +138,7 @@ export class IsrProposalQueue implements IsrProposals {
   #requestOf(proposals: readonly IsrProposal[]): AlterPartitionRequest {
     const topics = new Map<Uuid, AlterPartitionRequest['topics'][number]['partitions'][number][]>();
     for (const { topicId, partition, leaderEpoch, partitionEpoch, members, isHandover } of proposals) {
-      const partitions = getOrCreate(topics, topicId, () => []);
+      const partitions = topics.getOrInsert(topicId, []);
       partitions.push({
         partitionIndex: partition,
         leaderEpoch,

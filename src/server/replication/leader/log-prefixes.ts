@@ -2,7 +2,6 @@
  * Determines whether another broker's replicas contain all records of the local ones. A later epoch and a higher end
  * offset do not prove that: the local records may have been committed by a leader that wrote none in its own epoch.
  */
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { type BrokerId, type LeaderEpoch, partitionName } from '../../../common/base/units.ts';
 import { offsetForLeaderEpoch } from '../../../common/protocol/apis/offset-for-leader-epoch.ts';
@@ -29,7 +28,7 @@ export async function askWhichContinue(
   const asked = new Map<string, { partition: number; currentLeaderEpoch: LeaderEpoch; leaderEpoch: LeaderEpoch }[]>();
   for (const { topic, partition, state, log } of partitions) {
     const position = { partition, currentLeaderEpoch: state.leaderEpoch, leaderEpoch: lastRecordEpoch(log) };
-    getOrCreate(asked, topic, () => []).push(position);
+    asked.getOrInsert(topic, []).push(position);
   }
   let connection: NodeConnection | undefined;
   try {

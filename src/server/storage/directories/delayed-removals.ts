@@ -1,6 +1,5 @@
 import { dirname } from 'node:path';
 import type { Clock, Timer } from '../../../common/base/clock.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
@@ -46,7 +45,7 @@ export class DelayedRemovals {
   }
 
   #removeInTurn(path: string): Promise<void> {
-    const limit = getOrCreate(this.#limits, dirname(path), () => new Semaphore(MAX_REMOVALS_PER_DIRECTORY));
+    const limit = this.#limits.getOrInsertComputed(dirname(path), () => new Semaphore(MAX_REMOVALS_PER_DIRECTORY));
     return limit.run(async () => {
       if (!this.#isStopped) await this.#dependencies.fileSystem.removeTree(path);
     });

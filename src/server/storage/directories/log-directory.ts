@@ -3,7 +3,6 @@
  * logs offline, but no other directory. `LogManager` decides which directory a partition uses.
  */
 
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import type { DirectoryLock, FileSystem, Volume } from '../../../common/base/files/file-system.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
@@ -373,7 +372,7 @@ export class LogDirectory {
 
   #readAborts(): ReadonlyMap<string, readonly Offset[]> {
     const segments = new Map<string, Offset[]>();
-    for (const [name, offset] of this.#readEntries(ABORTS_FILE)) getOrCreate(segments, name, () => []).push(offset);
+    for (const [name, offset] of this.#readEntries(ABORTS_FILE)) segments.getOrInsert(name, []).push(offset);
     this.#hasAborts = segments.size > 0;
     return segments;
   }
@@ -514,7 +513,7 @@ export class LogDirectory {
       const offset = this.#offsetsAtStart.get(file)?.get(name);
       if (offset !== undefined) entries.push({ ...partition, offset });
     }
-    const unopened = getOrCreate(this.#unopenedLines, file, () => this.#encodeUnopened(file));
+    const unopened = this.#unopenedLines.getOrInsertComputed(file, () => this.#encodeUnopened(file));
     return encodeOffsets(entries, unopened);
   }
 

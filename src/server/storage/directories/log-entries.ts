@@ -1,5 +1,4 @@
 import { assert } from '../../../common/base/assert.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import type { Log } from '../log/log.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -71,7 +70,7 @@ export class LogEntries {
   }
 
   note(name: string, notes: Notes): void {
-    const entry = getOrCreate(this.#entries, name, (): Entry => ({ state: ABSENT }));
+    const entry = this.#entries.getOrInsertComputed(name, (): Entry => ({ state: ABSENT }));
     const { state, highWatermark, failure, preferred } = Object.assign(entry, notes);
     if (state === ABSENT && (highWatermark ?? failure ?? preferred) === undefined) this.#entries.delete(name);
   }

@@ -3,7 +3,6 @@
  * `LogOpener` loads them on demand. Open logs are owned by the host.
  */
 
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
@@ -78,8 +77,8 @@ export class LogLoader {
     const configs = new Map<string, LogConfig>();
     const configOf = (topic: string, hasStoredStart: boolean): LogConfig =>
       hasStoredStart
-        ? getOrCreate(configs, `${topic}/stored`, () => this.#options.configOf(topic, true))
-        : getOrCreate(configs, topic, () => this.#options.configOf(topic, false));
+        ? configs.getOrInsertComputed(`${topic}/stored`, () => this.#options.configOf(topic, true))
+        : configs.getOrInsertComputed(topic, () => this.#options.configOf(topic, false));
     const needed = live.filter((each) => !this.#leaveUnopened(directory, each, content, configOf));
     let loaded = total - needed.length;
     const limit = this.#options.loadsPerDirectory ?? LOADS_PER_DIRECTORY;

@@ -6,7 +6,6 @@
 import { workerData } from 'node:worker_threads';
 import { SpareBuffers } from '../../../common/base/bytes/spare-buffers.ts';
 import { systemClock } from '../../../common/base/clock.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { ObjectStore } from '../../object-store/object-store.ts';
 import { type ObjectStoreOptions, openObjectStore } from '../../object-store/open-object-store.ts';
 import { disk } from '../../system/files/disk.ts';
@@ -110,7 +109,7 @@ async function download(
 }
 
 function storeAt(url: string): ObjectStore {
-  return getOrCreate(stores, url, () =>
+  return stores.getOrInsertComputed(url, () =>
     openObjectStore(url, { ...address, hasObjects: () => hasObjects, mayBlock: true }),
   );
 }

@@ -23,7 +23,7 @@ export function volumeSize(path: string, statistics: Statistics): { totalBytes: 
 function blockBytesOf(path: string, { type, bsize, frsize }: Statistics): number {
   if (frsize) return frsize;
   if (process.platform !== 'linux' || bsize <= USUAL_BLOCK_BYTES) return bsize;
-  return knownBlockBytes.getOrCreate(`${type} ${bsize}`, () => askStat(path) || bsize);
+  return knownBlockBytes.getOrInsertComputed(`${type} ${bsize}`, () => askStat(path) || bsize);
 }
 
 /** Older Node releases do not expose `frsize`. Returns 0 or NaN if the `stat` of coreutils or BusyBox is missing. */

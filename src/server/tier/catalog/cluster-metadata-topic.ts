@@ -1,4 +1,3 @@
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { SluiceError } from '../../../common/base/errors.ts';
 import { onAbort } from '../../../common/base/scheduling/waiting.ts';
 import type { BrokerId, Offset } from '../../../common/base/units.ts';
@@ -117,7 +116,7 @@ export class ClusterMetadataTopic implements MetadataTopic {
 
   #watchOf(leader: BrokerId): LeaderWatch {
     const { clock, brokers } = this.#dependencies;
-    return getOrCreate(this.#watches, leader, () => new LeaderWatch(clock, () => brokers.connect(leader)));
+    return this.#watches.getOrInsertComputed(leader, () => new LeaderWatch(clock, () => brokers.connect(leader)));
   }
 
   #route(partition: number): Route {

@@ -3,7 +3,6 @@
  * counterpart in Kafka is `TopicBasedRemoteLogMetadataManager`.
  */
 
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import { limitLines, suppressRepeats } from '../../../common/base/logging/limited-logger.ts';
 import { backoffMs, sleep } from '../../../common/base/scheduling/waiting.ts';
@@ -139,6 +138,6 @@ export class TopicCatalog implements Catalog {
   }
 
   #shard(index: number): CatalogShard {
-    return getOrCreate(this.#shards, index, () => new CatalogShard(index, this.#context));
+    return this.#shards.getOrInsertComputed(index, () => new CatalogShard(index, this.#context));
   }
 }

@@ -1,6 +1,5 @@
 /** Tracks what still needs objects that their topic no longer does: backups, attached topics and running restores. */
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { Offset, Timestamp } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { ATTACHMENT_CONFIG, parseAttachment } from '../../config/attachment.ts';
@@ -126,7 +125,7 @@ export async function findDependents(
   signal: AbortSignal,
 ): Promise<Search['byTopicId']> {
   const found = new Map<Uuid, Dependent[]>();
-  const add = (topicId: Uuid, dependent: Dependent) => getOrCreate(found, topicId, () => []).push(dependent);
+  const add = (topicId: Uuid, dependent: Dependent) => found.getOrInsert(topicId, []).push(dependent);
   const attached = { hasSegments: true, followsRetention: true };
   for (const [name, config] of known.attachments) {
     const topicId = parseAttachment(config)?.topicId;

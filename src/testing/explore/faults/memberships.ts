@@ -3,7 +3,6 @@
  * stalled.
  */
 
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { DecodedRequest, Route } from '../../../server/broker/requests/dispatch.ts';
 import type { Connection } from '../../../server/connections/connection.ts';
@@ -80,7 +79,7 @@ export class Memberships {
     }
     this.#connections.get(connection)?.add(group);
     if (!this.#skippedGroups.includes(group))
-      getOrCreate(this.#joinedGroups, group, () => new Set()).add(this.#processes.get(connection));
+      this.#joinedGroups.getOrInsertComputed(group, () => new Set()).add(this.#processes.get(connection));
     const stall = this.#stall;
     if (!stall?.connections.has(connection) || this.#skippedGroups.includes(group)) return route(request);
     return new Promise<void>((resolve) => stall.waiting.push(resolve)).then(() => route(request));

@@ -2,7 +2,6 @@
 
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import type { Admin } from '../../../client/public/admin/admin.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { TurnBudget } from '../../../server/system/scheduling/turn-budget.ts';
 import { surveyGroups, withoutStaleOffsets } from '../../inspect/cluster/all-groups.ts';
@@ -197,7 +196,7 @@ async function addLags(
     for (const each of partitions) {
       ofGroup.add(each);
       ofCluster.add(each);
-      getOrCreate(byTopic, each.topic, () => new LagSum()).add(each);
+      byTopic.getOrInsertComputed(each.topic, () => new LagSum()).add(each);
     }
     setLag(row, ofGroup);
     rows.set(groupSeries(id), row);

@@ -4,7 +4,6 @@
  */
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import { unlessSilent } from '../../../client/cluster/silent-brokers.ts';
-import { addToList, getOrCreate } from '../../../common/base/collections/maps.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import type { BrokerId, Offset } from '../../../common/base/units.ts';
 import { describeLogDirs } from '../../../common/protocol/apis/describe-log-dirs.ts';
@@ -66,11 +65,10 @@ export async function leaderCounts(
       ends[partition] = end;
       if (known?.ends[partition] === end) bytes[partition] = known.bytes[partition];
       if (bytes[partition] === undefined)
-        addToList(
-          getOrCreate(moved, leader, () => new Map()),
-          name,
-          partition,
-        );
+        moved
+          .getOrInsertComputed(leader, () => new Map())
+          .getOrInsert(name, [])
+          .push(partition);
     }
   }
   await Promise.all(Array.from(moved, ([leader, partitions]) => readSizes(cluster, leader, partitions, counts)));

@@ -2,7 +2,6 @@
 
 import { formatPartitions } from '../../../client/admin/availability.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
-import { groupBy } from '../../../common/base/collections/maps.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../common/base/text/visible-text.ts';
@@ -92,12 +91,12 @@ export function reportStandstills(
   const report = ({ message, advice }: Explanation) => findings.warning('stuck-group', visibleText(message), advice);
   for (const each of stuck.filter(({ isOnlySuspect }) => isOnlySuspect)) report(explainStuck(each));
   const unsure = stuck.filter(({ isOnlySuspect }) => !isOnlySuspect);
-  for (const ofMember of groupBy(unsure, memberKey).values()) report(explainSuspects(ofMember));
-  for (const [group, partitions] of groupBy(stopped, (each) => each.group)) {
+  for (const ofMember of Map.groupBy(unsure, memberKey).values()) report(explainSuspects(ofMember));
+  for (const [group, partitions] of Map.groupBy(stopped, (each) => each.group)) {
     const message = `group ${group} has not advanced for ${formatSeconds(longestOf(partitions))}: its consumers stop without committing at ${formatPlaces(partitions)}`;
     findings.note('stopping-group', visibleText(message), adviceWithRecords(STOPPED_ADVICE, partitions));
   }
-  for (const [group, partitions] of groupBy(waiting, (each) => each.group)) {
+  for (const [group, partitions] of Map.groupBy(waiting, (each) => each.group)) {
     const named = partitions.slice(0, MAX_NAMED_RECORDS);
     const message = `group ${group} is slow: its members are committing other partitions, but no offset was committed for ${formatPartitions(partitions)} in up to ${formatSeconds(longestOf(partitions))}, at ${named.map(formatPosition).join(', ')}`;
     const remedy = `If the group stays at one of these offsets, check the consumer's log, and whether it has paused the partition. Otherwise, add consumers or make them faster.`;

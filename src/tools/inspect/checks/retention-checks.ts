@@ -3,7 +3,6 @@
 import { formatPartitions } from '../../../client/admin/availability.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import type { Admin } from '../../../client/public/admin/admin.ts';
-import { groupBy } from '../../../common/base/collections/maps.ts';
 import { formatCount, formatCounted } from '../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../common/base/text/visible-text.ts';
 import { partitionName, type Timestamp, type TopicPartition } from '../../../common/base/units.ts';
@@ -106,7 +105,7 @@ function reportEmptyGroups(groups: readonly DeletedOffsets[], findings: Findings
 }
 
 function resetCommand({ id }: Group, passed: readonly Place[]): Command {
-  const selection = [...groupBy(passed, ({ topic }) => topic)].flatMap(([topic, own]) => [
+  const selection = [...Map.groupBy(passed, ({ topic }) => topic)].flatMap(([topic, own]) => [
     '--topic',
     `${topic}:${own.map(({ partition }) => partition).join()}`,
   ]);

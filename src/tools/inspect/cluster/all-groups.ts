@@ -7,7 +7,6 @@ import { brokerError } from '../../../client/base/errors.ts';
 import type { BrokerConnection } from '../../../client/cluster/broker-connection.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import { unlessSilent } from '../../../client/cluster/silent-brokers.ts';
-import { getOrCreate } from '../../../common/base/collections/maps.ts';
 import type { BrokerId, Offset, Timestamp, TopicPartition } from '../../../common/base/units.ts';
 import { consumerGroupDescribe } from '../../../common/protocol/apis/consumer-group-describe.ts';
 import { describeGroups } from '../../../common/protocol/apis/describe-groups.ts';
@@ -78,7 +77,7 @@ async function fromAllBrokers(
   brokers?: readonly BrokerId[],
 ): Promise<GroupSurvey> {
   await cluster.fetchMetadata([]);
-  const batches = getOrCreate(batchesByCluster, cluster, () => new GroupBatches());
+  const batches = batchesByCluster.getOrInsertComputed(cluster, () => new GroupBatches());
   const results = await Promise.allSettled(
     (brokers ?? cluster.brokers.map(({ id }) => id)).map((id) =>
       unlessSilent(cluster, id, async () => read(await cluster.connection(id), id, batches)),

@@ -6,7 +6,6 @@ import { allOrThrow } from '../../../client/admin/outcome.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import type { PartitionInfo } from '../../../client/cluster/metadata-cache.ts';
 import { Admin } from '../../../client/public/admin/admin.ts';
-import { addToList } from '../../../common/base/collections/maps.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { formatCount, formatCounted } from '../../../common/base/text/quantities.ts';
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
@@ -154,7 +153,7 @@ async function affectedTopics(
 
 function topicRules(change: ConfigChange, ofNewTopics: readonly Effect[], topics: readonly AffectedTopic[]): string[] {
   const byText = new Map<string, string[]>(ofNewTopics.map(({ text }) => [text, []]));
-  for (const { topic, effects } of topics) for (const { text } of effects) addToList(byText, text, topic);
+  for (const { topic, effects } of topics) for (const { text } of effects) byText.getOrInsert(text, []).push(topic);
   return [...byText].map(([text, names]) => {
     const listed = names.length === 0 ? '' : ` (${nameList(names)})`;
     return `In ${change.type === 'topic' ? resourceOf(change) : `topics that use the default${listed}`}, ${text}.`;
@@ -181,7 +180,7 @@ async function lossesOf(cluster: Cluster, topics: readonly AffectedTopic[]): Pro
     ),
   );
   const byAge = new Map<number, typeof all>();
-  for (const each of all) if (each.olderThanMs !== undefined) addToList(byAge, each.olderThanMs, each);
+  for (const each of all) if (each.olderThanMs !== undefined) byAge.getOrInsert(each.olderThanMs, []).push(each);
   const losses: RetentionLoss[] = [];
   for (const [ageMs, own] of byAge) {
     const firstKept = await firstOffsetsWithin(cluster, own, ageMs);

@@ -1,7 +1,6 @@
 /** Given the records that a change removes, finds the groups and queues that still need them. */
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import { Admin } from '../../../client/public/admin/admin.ts';
-import { addToList } from '../../../common/base/collections/maps.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { QUEUE_CONFIG, TAKES_DEAD_LETTERS_CONFIG } from '../../../common/config-names/queues.ts';
@@ -53,7 +52,7 @@ export async function whoLosesData(
   const [survey, roles] = await Promise.all([known ?? readersOf(cluster, topics), readRoles(cluster, topics)]);
   const groups = survey.groups.filter((group) => redriveOwnerOf(group) === undefined);
   const byCause = new Map<LossCause, DataLoss[]>();
-  for (const loss of losses) addToList(byCause, loss.cause, loss);
+  for (const loss of losses) byCause.getOrInsert(loss.cause, []).push(loss);
   const warnings: string[] = [];
   for (const [name, own] of byCause) {
     const cause: Cause = CAUSES[name];
@@ -86,7 +85,7 @@ async function unknownReaders(cluster: Cluster, { isComplete }: GroupSurvey): Pr
 async function affectedBy(cluster: Cluster, { includesReadRecords }: Cause, losses: readonly DataLoss[]) {
   const rangeOf = await readRanges(cluster, includesReadRecords ? [] : losses);
   const byTopic = new Map<string, DataLoss[]>();
-  for (const loss of losses) addToList(byTopic, loss.topic, loss);
+  for (const loss of losses) byTopic.getOrInsert(loss.topic, []).push(loss);
   return ({ offsets }: GroupOverview, topics: readonly string[]): boolean => {
     const committed = new Map(offsets.map(({ topic, partition, offset }) => [partitionName(topic, partition), offset]));
     return topics

@@ -4,7 +4,6 @@
  */
 import { availableOffsets } from '../../../client/admin/availability.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
-import { addToList } from '../../../common/base/collections/maps.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { formatCount, formatCounted, formatExactDuration } from '../../../common/base/text/quantities.ts';
 import type { TopicPartition } from '../../../common/base/units.ts';
@@ -37,7 +36,7 @@ export async function whoseWritesFail(cluster: Cluster, topics: readonly TopicRe
   if (checked.length === 0) return [];
   const byTopic = new Map<string, RecentRecord[]>();
   const partitions = checked.flatMap((each) => each.partitions);
-  for (const record of await readRecentRecords(cluster, partitions)) addToList(byTopic, record.topic, record);
+  for (const record of await readRecentRecords(cluster, partitions)) byTopic.getOrInsert(record.topic, []).push(record);
   const warnings = checked.flatMap(({ partitions: [first], rejections }) => {
     const records = byTopic.get(first?.topic ?? '') ?? [];
     return rejections.flatMap(({ reason, rejects }) => {

@@ -2,7 +2,6 @@
  * Finds who loses read or write access in an ACL change, by running the brokers' authorizer on the old and new ACLs.
  */
 import type { Acl } from '../../../client/admin/acls.ts';
-import { addToList } from '../../../common/base/collections/maps.ts';
 import type { AclAuthorizer, AclAuthorizerOptions } from '../../../common/security/acl-authorizer.ts';
 import { canMatchHost } from '../../../common/security/acl-hosts.ts';
 import { matchesNoTopic } from '../../../common/security/acl-names.ts';
@@ -60,7 +59,7 @@ export function whoLosesPermissions(state: Permissions, change: AccessChange): s
       checks += (names.length + all.length) * hosts.length;
       if (checks > MAX_CHECKS) return [...sentences(losers, options), 'There are too many ACLs to check all users.'];
       const loss = lossOf(authorizers, { principal, hosts, names }, activity);
-      if (loss !== undefined) addToList(losers, loss, principal);
+      if (loss !== undefined) losers.getOrInsert(loss, []).push(principal);
     }
   }
   return sentences(losers, options);

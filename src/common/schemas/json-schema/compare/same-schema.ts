@@ -1,4 +1,3 @@
-import { getOrCreate } from '../../../base/collections/maps.ts';
 import type { SchemaNode } from '../schema-node.ts';
 import type { Budget } from '../validator.ts';
 
@@ -45,7 +44,7 @@ export class SameSchema {
   }
 
   #outline(node: SchemaNode): Outline {
-    return getOrCreate(this.#outlines, node, () => outlineOf(node));
+    return this.#outlines.getOrInsertComputed(node, () => outlineOf(node));
   }
 }
 

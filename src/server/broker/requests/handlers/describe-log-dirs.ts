@@ -1,6 +1,5 @@
 /** DescribeLogDirs (35), versions 1-5: the log directories with their logs and free space. */
 
-import { addToList } from '../../../../common/base/collections/maps.ts';
 import type { TopicPartition } from '../../../../common/base/units.ts';
 import { type DescribeLogDirsResponse, describeLogDirs } from '../../../../common/protocol/apis/describe-log-dirs.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
@@ -76,7 +75,7 @@ function describeLog(
 function groupByTopic(logs: readonly DescribedLog[]): DirectoryResult['topics'] {
   const topics = new Map<string, PartitionResult[]>();
   for (const { topic, partition } of logs) {
-    addToList(topics, topic, partition);
+    topics.getOrInsert(topic, []).push(partition);
   }
   return [...topics].map(([name, partitions]) => ({ name, partitions }));
 }

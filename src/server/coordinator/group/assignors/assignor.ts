@@ -2,7 +2,6 @@
  * The interface of broker-side assignors (KIP-848). Assignors are pure functions: the same specification gives the same
  * assignment on every broker.
  */
-import { getOrCreate } from '../../../../common/base/collections/maps.ts';
 import { type Uuid, uuidToBytes } from '../../../../common/base/uuid.ts';
 
 /** Partitions by topic id. */
@@ -50,7 +49,7 @@ export function draftOf(assignment: TopicPartitions): DraftAssignment {
 }
 
 export function addPartition(draft: DraftAssignment, topicId: Uuid, partition: number): void {
-  getOrCreate(draft, topicId, () => new Set()).add(partition);
+  draft.getOrInsertComputed(topicId, () => new Set()).add(partition);
 }
 
 /** Removes a partition, and its topic if no partition is left. */

@@ -5,7 +5,6 @@
  * exactly balanced among members with the same subscriptions and nearly balanced among members whose subscriptions
  * overlap.
  */
-import { addToList, getOrCreate } from '../../../../common/base/collections/maps.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import {
   addPartition,
@@ -62,7 +61,7 @@ function topicsOf(spec: GroupSpec): Map<Uuid, Topic> {
   let index = 0;
   for (const { subscribedTopicIds } of spec.members.values()) {
     for (const id of subscribedTopicIds) {
-      const topic = getOrCreate(topics, id, () => ({
+      const topic = topics.getOrInsertComputed(id, () => ({
         id,
         subscribers: [],
         owners: new Int32Array(spec.partitionCount(id)).fill(NO_MEMBER),
@@ -139,7 +138,7 @@ function balanceTopic(plan: Plan, topic: Topic): boolean {
 function partitionsByOwner(topic: Topic): Map<number, number[]> {
   const owned = new Map<number, number[]>();
   for (const [partition, owner] of topic.owners.entries()) {
-    addToList(owned, owner, partition);
+    owned.getOrInsert(owner, []).push(partition);
   }
   return owned;
 }

@@ -1,5 +1,3 @@
-import { getOrCreate } from '../../../../common/base/collections/maps.ts';
-
 /** A map from group, topic and partition to a value. Groups and topics without values are removed. */
 export class PartitionMap<Value> {
   readonly #groups = new Map<string, Map<string, Map<number, Value>>>();
@@ -23,8 +21,8 @@ export class PartitionMap<Value> {
   }
 
   set(group: string, topic: string, partition: number, value: Value): void {
-    const topics = getOrCreate(this.#groups, group, () => new Map());
-    const partitions = getOrCreate(topics, topic, () => new Map());
+    const topics = this.#groups.getOrInsertComputed(group, () => new Map());
+    const partitions = topics.getOrInsertComputed(topic, () => new Map());
     const sizeBefore = partitions.size;
     this.#size += partitions.set(partition, value).size - sizeBefore;
   }

@@ -1,6 +1,5 @@
 /** Consumer lag, in records and in seconds, for the groups that this broker coordinates. */
 
-import { addToList, getOrCreate } from '../../../../common/base/collections/maps.ts';
 import { withTimeout } from '../../../../common/base/scheduling/waiting.ts';
 import { type BrokerId, lagInRecords, type Offset, type TopicPartition } from '../../../../common/base/units.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
@@ -86,7 +85,9 @@ export class GroupLags {
         const broker = known?.partitions[partition]?.leader ?? NO_LEADER;
         if (known === undefined || broker === NO_LEADER) measured.records = undefined;
         else
-          addToList(byBroker, broker, { route: { topic, partition, topicId: known.id, broker }, committed, measured });
+          byBroker
+            .getOrInsert(broker, [])
+            .push({ route: { topic, partition, topicId: known.id, broker }, committed, measured });
         return { topic, partition, committed, measured };
       },
     );
@@ -137,7 +138,7 @@ export class GroupLags {
     };
     const byPartition = new Map<string, Query[]>();
     await budget.map(SCRAPE, queries, (each) =>
-      addToList(byPartition, `${each.route.partition} ${each.route.topic}`, each),
+      byPartition.getOrInsert(`${each.route.partition} ${each.route.topic}`, []).push(each),
     );
     await Promise.all(await budget.map(SCRAPE, byPartition.values(), readOne));
   }
@@ -156,7 +157,7 @@ export class GroupLags {
 
   async #readSeconds(broker: BrokerId, queries: readonly Query[]): Promise<void> {
     const { replicas, logs, clock } = this.#services;
-    const unread = getOrCreate(this.#unread, broker, () => new UnreadRecords(clock));
+    const unread = this.#unread.getOrInsertComputed(broker, () => new UnreadRecords(clock));
     const budget = TurnBudget.of(clock);
     const positions: GroupPosition[] = [];
     const measuredAt = await budget.map(SCRAPE, queries, ({ measured }) => {

@@ -8,7 +8,6 @@ import type { TopicDescription } from '../../../../client/admin/topics.ts';
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { silentBroker } from '../../../../client/cluster/silent-brokers.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
-import { groupBy } from '../../../../common/base/collections/maps.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { partitionHealth } from '../../../../server/inspect/partition-health.ts';
 import { expiresByTime, reportFutureTimestamps } from '../../../inspect/checks/retention-checks.ts';
@@ -155,7 +154,7 @@ async function readTiered(
 ): Promise<Map<string, TieredPartitionDescription[]>> {
   if (topics.length === 0) return new Map();
   try {
-    return groupBy((await describeTieredStorage(cluster, { topics })).partitions, ({ topic }) => topic);
+    return Map.groupBy((await describeTieredStorage(cluster, { topics })).partitions, ({ topic }) => topic);
   } catch (error) {
     printMessage(`cannot read the sizes in object storage: ${messageOf(error)}`);
     return new Map();

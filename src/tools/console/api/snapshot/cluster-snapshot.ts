@@ -4,7 +4,6 @@ import { isUnavailable } from '../../../../client/admin/availability.ts';
 import type { ClusterDescription, LogDirectory } from '../../../../client/admin/brokers.ts';
 import type { Outcome } from '../../../../client/admin/outcome.ts';
 import type { TopicInfo } from '../../../../client/cluster/metadata-cache.ts';
-import { getOrCreate } from '../../../../common/base/collections/maps.ts';
 import type { BrokerId, Offset, Timestamp } from '../../../../common/base/units.ts';
 import { lagInRecords } from '../../../../common/base/units.ts';
 import { OFFSETS_TOPIC } from '../../../../common/config-names/system-topics.ts';
@@ -150,7 +149,7 @@ export function sumOf(values: Iterable<number | undefined>): number | undefined 
 export function perSnapshot(compute: (snapshot: ClusterSnapshot) => unknown): (snapshot: ClusterSnapshot) => JsonText {
   const responses = new WeakMap<ClusterSnapshot, JsonText>();
   return (snapshot) => {
-    return getOrCreate(responses, snapshot, () => new JsonText(JSON.stringify(compute(snapshot))));
+    return responses.getOrInsertComputed(snapshot, () => new JsonText(JSON.stringify(compute(snapshot))));
   };
 }
 
@@ -158,7 +157,7 @@ const healthKeys = new WeakMap<ClusterSnapshot, string>();
 
 /** Differs between two snapshots if a broker, a partition or a group has failed or recovered. */
 export function healthKeyOf(snapshot: ClusterSnapshot): string {
-  return getOrCreate(healthKeys, snapshot, () => {
+  return healthKeys.getOrInsertComputed(snapshot, () => {
     const { cluster, silent, topics, stuckGroups } = snapshot;
     const down = cluster.brokers.filter(({ id, fenced }) => fenced || silent.has(id));
     const partitions = [...topics.values()].flatMap(({ info }) => info.partitions);

@@ -2,7 +2,6 @@
  * ACLs, SCRAM credentials, client quotas and delegation tokens in the znodes that Kafka 3 has for them. One znode has all
  * ACLs of a resource, or all credentials and quotas of a user. Sluice adds the id of each ACL.
  */
-import { addToList, groupBy } from '../../../../../common/base/collections/maps.ts';
 import type { Uuid } from '../../../../../common/base/uuid.ts';
 import { PatternType, Permission, ResourceType } from '../../../../../common/security/acl-types.ts';
 import { Operation as AclOperation } from '../../../../../common/security/operations.ts';
@@ -68,10 +67,10 @@ function codeOf(names: ReadonlyMap<number, string>, name: string, path: string):
 /** The data of all znodes for the image, by path. */
 export function securityZnodes(image: SecurityImage): ReadonlyMap<string, Buffer> {
   const znodes = new Map<string, Buffer>();
-  for (const [path, entries] of groupBy(image.acls.values(), aclPath)) znodes.set(path, aclData(entries));
+  for (const [path, entries] of Map.groupBy(image.acls.values(), aclPath)) znodes.set(path, aclData(entries));
   const configs = new Map<string, [string, string][]>();
   const add = (path: string, name: string, value: string): void => {
-    addToList(configs, path, [name, value]);
+    configs.getOrInsert(path, []).push([name, value]);
   };
   for (const each of image.scramCredentials.values()) add(...scramConfig(each));
   for (const quota of image.clientQuotas.values()) add(quotaPath(quota), quota.key, String(quota.value));
