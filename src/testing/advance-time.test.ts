@@ -53,8 +53,7 @@ for (const [layout, options] of Object.entries(LAYOUTS)) {
     test('a retry backoff ends, and a running job keeps its lock', async () => {
       const queue = cluster.client().queue<string>('mails');
       const calls: string[] = [];
-      let finish = (): void => undefined;
-      const finished = new Promise<void>((resolve) => (finish = resolve));
+      const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
       const failing = await queue.add('failing', { attempts: 2, backoff: HOUR });
       const slow = await queue.add('slow');
       const handler = async ({ value }: { value: string }) => {

@@ -187,12 +187,7 @@ for (const section of sections) {
   const scenario = SCENARIOS[headingOf(section)]!;
   const rows = Array.from(section.matchAll(MESSAGE_ROW), ([, client, message]) => ({
     client: client!.toLowerCase() as ClientName,
-    pattern: new RegExp(
-      message!
-        .split('...')
-        .map((part) => part.replaceAll(/\W/g, '\\$&'))
-        .join('.*'),
-    ),
+    pattern: new RegExp(message!.split('...').map(RegExp.escape).join('.*')),
   }));
   assert.ok(rows.length > 0, section);
   for (const client of new Set(rows.map((row) => row.client))) {

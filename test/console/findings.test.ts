@@ -84,8 +84,7 @@ describe('findings in a browser', { skip: skipReason }, () => {
     await page.open(served, '/');
     const allClear = page.page.getByText('No problems found.');
     await allClear.waitFor();
-    let release = (): void => undefined;
-    const released = new Promise<void>((resolve) => (release = resolve));
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
     await page.page.route('**/api/problems', (route) => released.then(() => route.continue()));
     await cluster.broker(3).stop();
     await page.page.getByText('Under-replicated partitions', { exact: true }).waitFor();

@@ -73,10 +73,7 @@ export function testTopicChanges(context: Context): void {
     await served.client.producer().send({ topic: 'chronicle', value: 'x', timestamp: Date.now() - 30 * 86_400_000 });
     await page.open(served, '/topics/chronicle/config');
     await page.button('retention.ms').click();
-    let onRequest: (route: Route) => void;
-    const held = new Promise<Route>((resolve) => {
-      onRequest = resolve;
-    });
+    const { promise: held, resolve: onRequest } = Promise.withResolvers<Route>();
     await page.page.route('**/api/plans/**', (route) => onRequest(route));
     await page.field('Use the default').check();
     const request = await held;

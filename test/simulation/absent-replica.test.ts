@@ -71,8 +71,7 @@ for (const quorum of ['raft', 'zookeeper'] as const) {
     const abort = () => Promise.reject(new Error('abort'));
     await send('deleted', 'x');
     await commit('gone');
-    let endTransactions = (): void => undefined;
-    const ending = new Promise<void>((resolve) => (endTransactions = resolve));
+    const { promise: ending, resolve: endTransactions } = Promise.withResolvers<void>();
     const aborted = assert.rejects(
       write(first, 'aborted', () => ending.then(abort)),
       /abort/,

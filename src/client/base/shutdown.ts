@@ -169,15 +169,9 @@ export class Shutdown {
 class Limit {
   atMs = Infinity;
   isReached = false;
-  readonly reached: Promise<void>;
-  #resolve!: () => void;
+  readonly #reached = Promise.withResolvers<void>();
+  readonly reached: Promise<void> = this.#reached.promise;
   #timer: Timer | undefined;
-
-  constructor() {
-    this.reached = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
-  }
 
   /** Returns false if the current deadline is already at least as early. */
   shorten(clock: Clock, delayMs: number): boolean {
@@ -187,7 +181,7 @@ class Limit {
     this.cancel();
     this.#timer = clock.after(delayMs, () => {
       this.isReached = true;
-      this.#resolve();
+      this.#reached.resolve();
     });
     return true;
   }

@@ -127,7 +127,7 @@ function segmentName(segment: unknown): string {
 }
 
 function mentions(message: string, name: string): boolean {
-  const escaped = name.slice(0, MAX_REASON_LENGTH).replace(/\W/g, '\\$&');
+  const escaped = RegExp.escape(name.slice(0, MAX_REASON_LENGTH));
   return new RegExp(`(?<!\\w)${escaped}(?!\\w)`).test(message);
 }
 

@@ -345,10 +345,7 @@ for (const groupProtocol of PROTOCOLS) {
 test('a member that needs several heartbeats to revoke its partitions joins only once', async () => {
   const fixture = new Fixture();
   fixture.logs.append('orders', 0, ['a']);
-  let finish = (): void => undefined;
-  const finished = new Promise<void>((resolve) => {
-    finish = resolve;
-  });
+  const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
   const reading = fixture.member({ groupProtocol: 'classic', assignors: ['range'], onRevoked: () => finished });
   await reading.next();
   void reading.request();
@@ -404,10 +401,7 @@ for (const groupProtocol of PROTOCOLS) {
   test(`a member of a ${groupProtocol} group that leaves and rejoins during the onLost callback joins once`, async () => {
     const fixture = new Fixture();
     fixture.logs.append('orders', 0, ['a', 'b']);
-    let done = (): void => undefined;
-    const mourning = new Promise<void>((resolve) => {
-      done = resolve;
-    });
+    const { promise: mourning, resolve: done } = Promise.withResolvers<void>();
     const options = { groupProtocol, maxPollIntervalMs: 20_000, autoCommit: false };
     const reading = fixture.member({ ...options, onLost: () => mourning });
     assert.equal(await reading.next(), 'a');

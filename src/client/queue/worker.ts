@@ -85,9 +85,9 @@ export class Worker<V> {
   #failure: SluiceError | undefined;
   /** The number of jobs that have timed out since a handler last finished in time. */
   #timeoutsInRow = 0;
-  #onStopping!: () => void;
+  readonly #stopRequested = Promise.withResolvers<void>();
   #onIdle: (() => void) | undefined;
-  #onGivenUp!: () => void;
+  readonly #givenUp = Promise.withResolvers<void>();
 
   constructor(cluster: Cluster, settings: WorkerSettings<V>) {
     const { topic, groupId, deserializers, handler } = settings;
@@ -144,13 +144,8 @@ export class Worker<V> {
   }
 
   async #run(): Promise<void> {
-    const givenUp = new Promise<void>((resolve) => {
-      this.#onGivenUp = resolve;
-    });
-    await new Promise<void>((resolve) => {
-      this.#onStopping = resolve;
-    });
-    await Promise.race([this.#finishJobs(), givenUp]);
+    await this.#stopRequested.promise;
+    await Promise.race([this.#finishJobs(), this.#givenUp.promise]);
     this.#timer.cancel();
     for (const { job } of this.#waiting.splice(0).slice(this.#nextWaiting)) HeldJob.lockOf(job).handBack();
     this.#nextWaiting = 0;
@@ -180,9 +175,11 @@ export class Worker<V> {
     this.#schemas?.close();
     void this.#fetcher.stopFetching(0);
     this.#handBack(Infinity);
-    this.#onStopping();
+    this.#stopRequested.resolve();
     // `done` rejects with the same error.
-    void withTimeout(this.#cluster.dependencies.clock, timeoutMs, this.done, this.#onGivenUp).catch(() => undefined);
+    void withTimeout(this.#cluster.dependencies.clock, timeoutMs, this.done, this.#givenUp.resolve).catch(
+      () => undefined,
+    );
   }
 
   health(stuckAfterMs: number | undefined): Health {

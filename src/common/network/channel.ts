@@ -210,8 +210,7 @@ class BrokerChannel implements Channel {
   #reauthentication: Promise<void> | undefined;
   #receiver: Pick<UpgradeReceiver, 'onData' | 'readInto'> | undefined;
   #closeListeners: ((reason: SluiceError | undefined) => void)[] = [];
-  #gone: () => void = () => undefined;
-  readonly #whenGone: Promise<void>;
+  readonly #gone = Promise.withResolvers<void>();
   #pending: PendingRequest[] = [];
   #nextCorrelationId = 0;
   /** Time of the last received bytes. */
@@ -234,9 +233,6 @@ class BrokerChannel implements Channel {
     // Responses arrive in the order of their requests.
     const take = (bytes: number): Buffer => memoryFor(this.#pending[0]).take(bytes);
     this.#reader = new FrameReader(limits, this.#received, { take });
-    this.#whenGone = new Promise((resolve) => {
-      this.#gone = resolve;
-    });
     this.#settleConnect = settle;
     this.#armConnectTimer('tcp');
     const { host, port, tls, signal } = options;
@@ -380,9 +376,9 @@ class BrokerChannel implements Channel {
       this.#uncorkSocket();
       this.#socket.end();
       const timer = this.#clock.after(Math.min(CLOSE_TIMEOUT_MS, timeoutMs), () => this.#socket.destroy());
-      void this.#whenGone.then(() => timer.cancel());
+      void this.#gone.promise.then(() => timer.cancel());
     }
-    return this.#whenGone;
+    return this.#gone.promise;
   }
 
   upgrade(receiver: UpgradeReceiver): UpgradedConnection<Buffer> {
@@ -397,7 +393,7 @@ class BrokerChannel implements Channel {
     };
     this.#receiver = { onData: (chunk) => ioBatch.read(read, chunk), readInto: () => receiver.readInto?.() };
     this.onClose((reason) => receiver.onClose(reason?.code === 'MALFORMED_RESPONSE' ? reason : undefined));
-    void this.#whenGone.then(() => receiver.onSocketClosed?.());
+    void this.#gone.promise.then(() => receiver.onSocketClosed?.());
     return {
       queuedBytes: () => socket.writableLength,
       send: (parts) => {
@@ -517,7 +513,7 @@ class BrokerChannel implements Channel {
         else this.#fail(this.#error('BROKER_DISCONNECTED', why, true, error));
         this.#state = 'closed';
         this.#reader.discard();
-        this.#gone();
+        this.#gone.resolve();
       },
     };
   }

@@ -27,10 +27,8 @@ export class Lifecycle {
   }
 
   async start(steps: () => Promise<void>): Promise<void> {
-    let finish: () => void = () => undefined;
-    this.#running = new Promise((resolve) => {
-      finish = resolve;
-    });
+    const { promise, resolve: finish } = Promise.withResolvers<void>();
+    this.#running = promise;
     try {
       await steps();
     } catch (error) {

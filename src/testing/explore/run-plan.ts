@@ -250,10 +250,8 @@ export class RunPlan implements Plan, Stage {
       this.#earlyEnd = isBackground ? 'background' : 'after the last wait';
     }
     this.#hasRecovered = hasRecovered;
-    let release!: () => void;
-    this.holding = new Promise((resolve) => {
-      release = resolve;
-    });
+    const { promise: holding, resolve: release } = Promise.withResolvers<void>();
+    this.holding = holding;
     const point = this.pendingTarget!;
     const effect = async () => {
       try {

@@ -57,10 +57,7 @@ const STILL_STOPPING =
 /** Closes the cluster. Rejects only with the reason of the signal. */
 export async function performRun(cluster: RunningCluster, test: TestBody, options: RunOptions): Promise<RunResult> {
   const { timeoutMs, signal } = options;
-  let fail!: (error: unknown) => void;
-  const interrupted = new Promise<never>((_, reject) => {
-    fail = reject;
-  });
+  const { promise: interrupted, reject: fail } = Promise.withResolvers<never>();
   const plan = new RunPlan(cluster, options, fail);
   const stopListening = signal && onAbort(signal, () => fail(signal.reason));
   const within = (what: string, work: Promise<unknown>) =>

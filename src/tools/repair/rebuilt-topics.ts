@@ -18,7 +18,7 @@ import { applyRecords } from '../../server/metadata/image-builder.ts';
 import { type MetadataRecord, newRecord } from '../../server/metadata/records.ts';
 import { LEADER_EPOCH_FILE, readEpochs } from '../../server/storage/formats.ts';
 import { cannotRepair, type RepairDependencies, type StoppedNode } from './stopped-node.ts';
-import { groupLogs, type StoredLog, totalBytes } from './stored-logs.ts';
+import { type StoredLog, totalBytes } from './stored-logs.ts';
 import { isChosen, mayBeShortened, type StrayChoices } from './stray-plan.ts';
 
 export interface RebuiltTopic {
@@ -45,7 +45,7 @@ export function findLostTopics(
   choices: StrayChoices,
   tieredIds: ReadonlySet<Uuid>,
 ): RebuiltTopic[] {
-  const byId = groupLogs(logs, ({ topicId }) => topicId);
+  const byId = Map.groupBy(logs, ({ topicId }) => topicId);
   const lost = new Map<string, RebuiltTopic>();
   for (const [id, ofTopic] of byId) {
     if (id === undefined || image.topics.byId.has(id) || !ofTopic.some((log) => isChosen(choices, log))) continue;

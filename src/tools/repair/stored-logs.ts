@@ -90,12 +90,3 @@ function topicIdIn(path: string, fileSystem: FileSystem): Uuid | undefined {
 export function totalBytes(logs: readonly StoredLog[]): number {
   return logs.reduce((sum, { bytes }) => sum + bytes, 0);
 }
-
-export function groupLogs<Key>(logs: readonly StoredLog[], keyOf: (log: StoredLog) => Key): Map<Key, StoredLog[]> {
-  const groups = new Map<Key, StoredLog[]>();
-  for (const log of logs) {
-    const key = keyOf(log);
-    groups.getOrInsert(key, []).push(log);
-  }
-  return groups;
-}

@@ -2,7 +2,7 @@
 import { type BrokerId, partitionName, type TopicPartition } from '../../common/base/units.ts';
 import type { MetadataImage } from '../../server/metadata/image.ts';
 import { isNameShortened } from '../../server/storage/formats.ts';
-import { groupLogs, type StoredLog } from './stored-logs.ts';
+import type { StoredLog } from './stored-logs.ts';
 
 export interface StrayChoices {
   /** Topics, or names of stray directories. Empty for all. */
@@ -54,7 +54,7 @@ export function planRestorations(
   { image, nodeId }: { readonly image: MetadataImage | undefined; readonly nodeId: BrokerId },
   choices: StrayChoices,
 ): StrayStep[] {
-  const current = groupLogs(
+  const current = Map.groupBy(
     logs.filter(({ isStray }) => !isStray),
     ({ name }) => name,
   );

@@ -26,7 +26,7 @@ function shapesOf(text: string): string[] {
 export function assertShape(printed: string, shown: string): void {
   const left = shapesOf(printed);
   for (const line of shapesOf(shown).filter((each) => each !== '...')) {
-    const parts = line.split('...').map((part) => part.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+    const parts = line.split('...').map(RegExp.escape);
     const index = left.findIndex((each) => new RegExp(`^${parts.join('.*')}$`).test(each));
     assert.notEqual(index, -1, `the manual shows\n${line}\nbut the output is\n${printed}`);
     left.splice(index, 1);

@@ -104,10 +104,7 @@ export function startCapturedRun(main: () => Promise<void>, options: CaptureOpti
 function start(main: () => Promise<void>, options: CaptureOptions, continues: boolean): StartedRun {
   installViews();
   const [stdout, stderr]: [Buffer[], Buffer[]] = [[], []];
-  let end = (): void => undefined;
-  const exited = new Promise<void>((resolve) => {
-    end = resolve;
-  });
+  const { promise: exited, resolve: end } = Promise.withResolvers<void>();
   const events = new EventEmitter();
   const exit = (code?: number): void => {
     view.exitCode ??= code;

@@ -97,10 +97,7 @@ it('with flush.messages=1, a follower acknowledges records only after flushing t
   await until(() => cluster.streamed().length === 2);
   const { log } = cluster.replicas().find(({ isLeader }) => !isLeader)!;
   const append = log.appender.appendAsFollower.bind(log.appender);
-  let endFlush = (): void => undefined;
-  const flush = new Promise<void>((resolve) => {
-    endFlush = resolve;
-  });
+  const { promise: flush, resolve: endFlush } = Promise.withResolvers<void>();
   context.mock.method(log.appender, 'appendAsFollower', (...parameters: Parameters<typeof append>) => {
     const outcome = append(...parameters);
     assert.ok(outcome.ok && outcome.durable !== undefined);
@@ -130,10 +127,7 @@ it("keeps replicating other partitions while one partition's disk hangs on a fol
   await until(() => other.leadership!.followers.every(({ endStream }) => endStream !== undefined));
   await until(() => cluster.streamed().length === 2);
   const append = log.appender.appendAsFollower.bind(log.appender);
-  let endWrite = (): void => undefined;
-  const durable = new Promise<void>((resolve) => {
-    endWrite = resolve;
-  });
+  const { promise: durable, resolve: endWrite } = Promise.withResolvers<void>();
   context.mock.method(log.appender, 'appendAsFollower', (...parameters: Parameters<typeof append>) => ({
     ...append(...parameters),
     durable,

@@ -114,8 +114,7 @@ describe('queues on three secured brokers', () => {
     const configs = { 'sluice.delayed.delivery.enable': 'true' };
     await client.admin().createTopic({ name: 'images', assignments: [[1], [2], [3]], configs });
     await using queue = client.queue<string>('images', { backoff: HOUR_MS, order: 'key' });
-    let finish = (): void => undefined;
-    const finished = new Promise<void>((resolve) => (finish = resolve));
+    const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
     const handler: JobHandler<string> = async (job) => {
       if (job.value === 'slow') await finished;
       if (job.value === 'fails') throw new Error('no space\u001b[2J');

@@ -33,10 +33,7 @@ test('withTimeout propagates the outcome of a promise that settles in time, and 
 
 test('after the timeout, the result is what onTimeout returns or throws, and a later failure is ignored', async () => {
   const { clock, timers } = manualClock();
-  let fail = (_: Error): void => undefined;
-  const work = new Promise((_, reject) => {
-    fail = reject;
-  });
+  const { promise: work, reject: fail } = Promise.withResolvers();
   const returning = withTimeout(clock, 1000, work, () => 'late');
   const throwing = withTimeout(clock, 1000, work, () => assert.fail('too late'));
   for (const fire of timers) fire();

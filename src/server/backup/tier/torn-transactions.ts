@@ -40,8 +40,7 @@ async function checkTornTransactions(job: PlanningJob, store: ObjectStore, scope
   const ends = await inParallel(logs, { limit: MAX_PARALLEL, signal: job.signal }, (log, signal) =>
     producerEnds({ ...job, signal }, store, log),
   );
-  const byProducer = new Map<ProducerId, ProducerEnd[]>();
-  for (const end of ends.flat()) byProducer.getOrInsert(end.producerId, []).push(end);
+  const byProducer = Map.groupBy(ends.flat(), ({ producerId }) => producerId);
   if (byProducer.size === 0) return;
   for (const [at, log] of scope.options.allowGaps ? [] : logs.entries()) {
     const others = new Map(

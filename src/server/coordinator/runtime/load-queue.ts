@@ -39,10 +39,7 @@ export class LoadQueue {
 
   /** `bytes` is a function because compaction may shrink a log while it waits. */
   enter(bytes: () => number): QueuedLoad {
-    let admit!: () => void;
-    const admitted = new Promise<void>((resolve) => {
-      admit = resolve;
-    });
+    const { promise: admitted, resolve: admit } = Promise.withResolvers<void>();
     const entry = { bytes, admit };
     this.#waiting.add(entry);
     this.#dispatchSoon();

@@ -126,10 +126,7 @@ export class ShareStateClient implements ShareStateStore {
   }
 
   #append(id: string, call: ShareCall, last: PendingCall | undefined): PendingCall {
-    let resolve!: PendingCall['resolve'];
-    const result = new Promise<ShareCallResult>((settle) => {
-      resolve = settle;
-    });
+    const { promise: result, resolve } = Promise.withResolvers<ShareCallResult>();
     const pending: PendingCall = {
       id,
       deadlineMs: this.#dependencies.clock.monotonicMs() + this.#options.retryForMs,

@@ -5,16 +5,7 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { Log } from '../../storage/log/log.ts';
 import { ListOffsetsTimestamp } from '../reads/offset-lookup.ts';
-import {
-  batch,
-  deferred,
-  EPOCH,
-  failLog,
-  holdNextFlush,
-  override,
-  throttle,
-  updateState,
-} from './replica-host.test-support.ts';
+import { batch, EPOCH, failLog, holdNextFlush, override, throttle, updateState } from './replica-host.test-support.ts';
 import { fetching, unreachable } from './scripted-leader.test-support.ts';
 
 const NOT_LEADER = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
@@ -242,7 +233,7 @@ describe('a second Fetch response for the same offset', () => {
 
   it('is ignored while the partition is being initialized from remote storage', async () => {
     const follower = await withTwoRequests();
-    override(follower.partitions[0], { tier: { findStart: () => deferred().promise } });
+    override(follower.partitions[0], { tier: { findStart: () => Promise.withResolvers<void>().promise } });
     await follower.respond({ 0: TIERED });
     await follower.respond({ 0: { ...appended, highWatermark: 2 } });
     assert.deepEqual([follower.partitions[0].log.endOffset, follower.partitions[0].highWatermark], [2, 0]);
@@ -316,7 +307,7 @@ describe('remote storage', () => {
   /** The lookup of the state after the tiered records is in progress for partition 0. */
   async function startingFromTier(...specs: object[]) {
     const follower = await fetching(...specs);
-    const lookup = deferred<object>();
+    const lookup = Promise.withResolvers<object>();
     override(follower.partitions[0], { tier: { findStart: () => lookup.promise } });
     await follower.respond({ 0: {} });
     await follower.respond({ 0: TIERED });

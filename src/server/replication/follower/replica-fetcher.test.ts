@@ -10,15 +10,7 @@ import type { Partition } from '../partition.ts';
 import { pushHeader, removeFrame } from '../stream/frames.ts';
 import type { FetcherSettings } from './fetcher-dependencies.ts';
 import { ReplicaFetcher } from './replica-fetcher.ts';
-import {
-  batch,
-  deferred,
-  EPOCH,
-  holdNextFlush,
-  holdWrites,
-  throttle,
-  updateState,
-} from './replica-host.test-support.ts';
+import { batch, EPOCH, holdNextFlush, holdWrites, throttle, updateState } from './replica-host.test-support.ts';
 import { describeFetch, FetchingFollower, fetching, unreachable } from './scripted-leader.test-support.ts';
 
 const STEP_MS = 100;
@@ -337,7 +329,7 @@ describe('stopping', () => {
 
   it('closes a connection that opens afterwards, without using it', async () => {
     const follower = new FetchingFollower();
-    const connected = deferred();
+    const connected = Promise.withResolvers<void>();
     follower.onConnect = () => connected.promise;
     await follower.follow({});
     follower.fetcher.stop();
@@ -439,7 +431,7 @@ test('the shared frame of a response is released after its append, or when its c
   assert.equal(frames.usedBytes, 0);
 
   receive();
-  const closed = deferred<void>();
+  const closed = Promise.withResolvers<void>();
   follower.openChannels[0]!.close = () => closed.promise;
   await follower.answer('Fetch', unreachable());
   assert.equal(frames.usedBytes, 2 ** 20, 'the socket may still read into it');
@@ -453,7 +445,7 @@ test('truncations beyond the time slice wait for later turns, and their partitio
   for (const { log } of follower.partitions) log.updateHighWatermark(1);
   let steps = 0;
   context.mock.method(TurnBudget.prototype, 'isSpent', () => steps++ > 0);
-  const turn = deferred();
+  const turn = Promise.withResolvers<void>();
   context.mock.method(TurnBudget.prototype, 'next', () => turn.promise);
   const diverged = { divergingEpoch: { epoch: 1, endOffset: 1 } };
   const ends = () => follower.partitions.map(({ log }) => log.endOffset);

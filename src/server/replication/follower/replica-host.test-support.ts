@@ -112,23 +112,9 @@ export function override(target: object, values: Readonly<Record<string, unknown
     Object.defineProperty(target, name, { value, configurable: true });
 }
 
-export interface Deferred<T = void> {
-  readonly promise: Promise<T>;
-  resolve(value: T): void;
-  reject(error: unknown): void;
-}
-
-export function deferred<T = void>(): Deferred<T> {
-  let settlers!: Omit<Deferred<T>, 'promise'>;
-  const promise = new Promise<T>((resolve, reject) => {
-    settlers = { resolve, reject };
-  });
-  return { promise, ...settlers };
-}
-
 /** Appends stay unwritten until the result is resolved, as with a slow writer thread. */
-export function holdWrites({ log }: Partition): Deferred {
-  const hold = deferred();
+export function holdWrites({ log }: Partition): PromiseWithResolvers<void> {
+  const hold = Promise.withResolvers<void>();
   const parts = Log.partsOf(log);
   override(parts, { writer: { isFull: false, backlog: { bytes: 0 } } });
   parts.writes.blockUntil(hold.promise.then(() => override(parts, { writer: undefined })));
@@ -136,8 +122,8 @@ export function holdWrites({ log }: Partition): Deferred {
 }
 
 /** The next append requires an fsync, as with flush.messages. Settling the result ends that fsync. */
-export function holdNextFlush({ log }: Partition): Deferred {
-  const flush = deferred();
+export function holdNextFlush({ log }: Partition): PromiseWithResolvers<void> {
+  const flush = Promise.withResolvers<void>();
   const pending = [flush.promise];
   override(Log.partsOf(log).durability, { flushIfDue: () => pending.shift() });
   return flush;

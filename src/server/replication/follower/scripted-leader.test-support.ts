@@ -9,9 +9,9 @@ import { StreamPeer } from '../stream/stream-peer.test-support.ts';
 import type { FetcherDependencies } from './fetcher-dependencies.ts';
 import type { FetchBody } from './follower-session.ts';
 import { ReplicaFetcher } from './replica-fetcher.ts';
-import { type Deferred, deferred, type PartitionSpec, ReplicaHost, TOPIC_ID } from './replica-host.test-support.ts';
+import { type PartitionSpec, ReplicaHost, TOPIC_ID } from './replica-host.test-support.ts';
 
-interface SentRequest extends Deferred<unknown> {
+interface SentRequest extends PromiseWithResolvers<unknown> {
   readonly api: string;
   readonly body: Readonly<Record<string, unknown>>;
   readonly options: ChannelRequestOptions | undefined;
@@ -33,7 +33,7 @@ export class ScriptedChannel {
   }
 
   request(api: { name: string }, body: SentRequest['body'], options?: ChannelRequestOptions): Promise<unknown> {
-    const request = { ...deferred<unknown>(), api: api.name, body, options, isAnswered: false };
+    const request = { ...Promise.withResolvers<unknown>(), api: api.name, body, options, isAnswered: false };
     this.requests.push(request);
     if (!this.open) request.reject(unreachable());
     return request.promise;

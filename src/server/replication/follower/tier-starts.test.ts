@@ -1,14 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { FollowedPartition } from './followed-partition.ts';
-import {
-  type Deferred,
-  deferred,
-  EPOCH,
-  override,
-  type PartitionSpec,
-  updateState,
-} from './replica-host.test-support.ts';
+import { EPOCH, override, type PartitionSpec, updateState } from './replica-host.test-support.ts';
 import { Follower, unreachable } from './scripted-leader.test-support.ts';
 import type { TierStartQuery } from './tier-start.ts';
 import { TierStarts } from './tier-starts.ts';
@@ -17,7 +10,7 @@ const START = { startOffset: 0, offset: 20, epochs: [{ epoch: 1, startOffset: 0 
 
 class TieredFollower extends Follower {
   /** The lookups in remote storage, in the order in which they began. */
-  readonly lookups: (TierStartQuery & Deferred<unknown>)[] = [];
+  readonly lookups: (TierStartQuery & PromiseWithResolvers<unknown>)[] = [];
   /** The error of each start that has ended; undefined for a success. */
   readonly outcomes: unknown[] = [];
   readonly starts = new TierStarts(2, this.dependencies, (_, error) => this.outcomes.push(error));
@@ -25,7 +18,7 @@ class TieredFollower extends Follower {
   async add(spec: PartitionSpec = {}): Promise<FollowedPartition> {
     const followed = new FollowedPartition(this.partition(spec), 1);
     const findStart = (query: TierStartQuery) => {
-      this.lookups.push({ ...query, ...deferred<unknown>() });
+      this.lookups.push({ ...query, ...Promise.withResolvers<unknown>() });
       return this.lookups.at(-1).promise;
     };
     override(followed.partition, { tier: { findStart } });

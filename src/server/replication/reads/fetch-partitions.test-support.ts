@@ -51,10 +51,7 @@ export class FakePartition {
 
   /** Reads must load from the disk first. The returned function finishes the load. */
   evict(): () => void {
-    let finish = (): void => undefined;
-    const loaded = new Promise<void>((resolve) => {
-      finish = resolve;
-    });
+    const { promise: loaded, resolve: finish } = Promise.withResolvers<void>();
     this.log.reader.warm = () => loaded;
     return finish;
   }

@@ -142,8 +142,7 @@ test('appends to a log move off the event loop during its writeback, and appends
     return each.endOffset === each.nextOffset;
   };
   appendEach(log(0), [LARGE, LARGE]);
-  let endSync!: () => void;
-  const slowSync = new Promise<void>((resolve) => (endSync = resolve));
+  const { promise: slowSync, resolve: endSync } = Promise.withResolvers<void>();
   disk.syncDelay = () => slowSync;
   await wait(1);
   assert.deepEqual([isWrittenAtOnce(log(0)), isWrittenAtOnce(log(1))], [false, true]);

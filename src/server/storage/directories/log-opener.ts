@@ -121,10 +121,7 @@ export class LogOpener {
     }
     const isCurrent = this.#directory.unopened.get(partitionName(unopened.topic, unopened.partition)) === unopened;
     if (!isCurrent || this.#state !== 'running') return Promise.resolve();
-    let follow: Load['follow'];
-    const done = new Promise<void>((resolve) => {
-      follow = resolve;
-    });
+    const { promise: done, resolve: follow } = Promise.withResolvers<void>();
     const load: Load = { unopened, staysOpen, peeks: [], done, follow };
     this.#loads.set(unopened, load);
     this.#waiting[purpose].add(load);

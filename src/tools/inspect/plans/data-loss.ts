@@ -51,8 +51,7 @@ export async function whoLosesData(
   const topics = [...new Set(losses.map(({ topic }) => topic))];
   const [survey, roles] = await Promise.all([known ?? readersOf(cluster, topics), readRoles(cluster, topics)]);
   const groups = survey.groups.filter((group) => redriveOwnerOf(group) === undefined);
-  const byCause = new Map<LossCause, DataLoss[]>();
-  for (const loss of losses) byCause.getOrInsert(loss.cause, []).push(loss);
+  const byCause = Map.groupBy(losses, ({ cause }) => cause);
   const warnings: string[] = [];
   for (const [name, own] of byCause) {
     const cause: Cause = CAUSES[name];
@@ -84,8 +83,7 @@ async function unknownReaders(cluster: Cluster, { isComplete }: GroupSurvey): Pr
 /** Returns a predicate that tests whether a group reading the given topics still needs any of the lost records. */
 async function affectedBy(cluster: Cluster, { includesReadRecords }: Cause, losses: readonly DataLoss[]) {
   const rangeOf = await readRanges(cluster, includesReadRecords ? [] : losses);
-  const byTopic = new Map<string, DataLoss[]>();
-  for (const loss of losses) byTopic.getOrInsert(loss.topic, []).push(loss);
+  const byTopic = Map.groupBy(losses, ({ topic }) => topic);
   return ({ offsets }: GroupOverview, topics: readonly string[]): boolean => {
     const committed = new Map(offsets.map(({ topic, partition, offset }) => [partitionName(topic, partition), offset]));
     return topics

@@ -34,9 +34,8 @@ const ACTIVE_MS = 3_600_000;
 export async function whoseWritesFail(cluster: Cluster, topics: readonly TopicRejections[]): Promise<string[]> {
   const checked = topics.filter(({ rejections }) => rejections.length > 0);
   if (checked.length === 0) return [];
-  const byTopic = new Map<string, RecentRecord[]>();
   const partitions = checked.flatMap((each) => each.partitions);
-  for (const record of await readRecentRecords(cluster, partitions)) byTopic.getOrInsert(record.topic, []).push(record);
+  const byTopic = Map.groupBy(await readRecentRecords(cluster, partitions), ({ topic }) => topic);
   const warnings = checked.flatMap(({ partitions: [first], rejections }) => {
     const records = byTopic.get(first?.topic ?? '') ?? [];
     return rejections.flatMap(({ reason, rejects }) => {

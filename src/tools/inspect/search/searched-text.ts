@@ -114,7 +114,7 @@ function patternOf(text: string, flags?: string): RegExp {
     .replace(new RegExp(PUNCTUATION, 'g'), ' $& ')
     .replace(SPACES, ' ');
   const words = spaced.slice(0, MAX_PATTERN_BYTES).split(' ').filter(Boolean);
-  return new RegExp(words.map((word) => word.replace(/\W/g, '\\$&')).join('[ \\t\\r\\n]*'), flags);
+  return new RegExp(words.map(RegExp.escape).join('[ \\t\\r\\n]*'), flags);
 }
 
 function characterOf(symbol: string, code: string | undefined): string {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
-import { deferred, override } from '../../../replication/follower/replica-host.test-support.ts';
+import { override } from '../../../replication/follower/replica-host.test-support.ts';
 import { BatchPreparer } from '../../../storage/record-work/batch-preparer.ts';
 import { ProduceBroker, records } from './produce.test-support.ts';
 
@@ -10,7 +10,7 @@ const transactional = () => records({ producerId: 7, producerEpoch: 0, baseSeque
 const rejected = (name) => ({ ok: false, errorCode: ErrorCode[name], message: name });
 
 function saturate({ log }) {
-  const capacity = deferred();
+  const capacity = Promise.withResolvers<void>();
   override(log.backpressure, { hasCapacity: false, untilCapacity: () => capacity.promise });
   return capacity;
 }
@@ -31,7 +31,7 @@ test('the fast path does not overtake a request that waits for its disk', async 
 
 test('after a wait, a deleted partition is gone, and a new one stays unknown', async () => {
   const broker = new ProduceBroker();
-  const checked = deferred();
+  const checked = Promise.withResolvers<void>();
   broker.services.topicSchemas = { demandOf: () => ({}), check: () => checked.promise };
   const sent = await broker.send({ 0: records(), 4: records() });
   broker.partitions.push(...broker.partitions.splice(0, 1, undefined));
@@ -42,7 +42,7 @@ test('after a wait, a deleted partition is gone, and a new one stays unknown', a
 
 test('a request waits only for its own unopened logs', async () => {
   const broker = new ProduceBroker();
-  const opened = deferred();
+  const opened = Promise.withResolvers<void>();
   const needsOpening = (_topic, partition) => partition > 0;
   const untilOpen = ([{ partition }]) => (partition === 4 ? opened.promise : undefined);
   Object.assign(broker.services.replicas, { hasUnopened: true, needsOpening, untilOpen });

@@ -68,8 +68,7 @@ test('a leader becomes active only when a majority has committed a record of its
   await cluster.resultOf(first.quorum.append([topicRecord('a')]));
   cluster.clock.clear();
   cluster.refuse(2);
-  let finishSync: () => void;
-  const sync = new Promise<void>((resolve) => (finishSync = resolve));
+  const { promise: sync, resolve: finishSync } = Promise.withResolvers<void>();
   const [leader, follower] = [cluster.create(1), cluster.create(2)];
   for (const node of [leader, follower]) await node.open();
   cluster.disk(2).syncDelay = () => sync;

@@ -158,8 +158,7 @@ test('a request to become a voter is stored later if file descriptors run out, b
 test('on a slow disk, messages wait up to 5 s for the latest election state to become durable', async () => {
   const { log, clock, fileSystem, failures } = await open();
   const storeSlowly = () => {
-    let finish: () => void;
-    const pending = new Promise<void>((resolve) => (finish = resolve));
+    const { promise: pending, resolve: finish } = Promise.withResolvers<void>();
     fileSystem.pendingChanges = () => pending;
     log.storeElection(ELECTION);
     return finish;

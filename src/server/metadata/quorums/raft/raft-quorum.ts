@@ -137,9 +137,7 @@ export class RaftQuorum implements MetadataQuorum {
   #isLeftOut = false;
   #isClosed = false;
   #closing: Promise<void> | undefined;
-  readonly #complete: Promise<void>;
-  #onComplete: () => void = () => undefined;
-  #onIncomplete: (error: Error) => void = () => undefined;
+  readonly #complete = Promise.withResolvers<void>();
   #onResigned: () => void = () => undefined;
 
   constructor(options: RaftQuorumOptions, dependencies: RaftQuorumDependencies) {
@@ -147,12 +145,8 @@ export class RaftQuorum implements MetadataQuorum {
     this.#dependencies = dependencies;
     this.stream = new RecordStream({}, dependencies);
     this.#appends = new PendingAppends(dependencies.clock);
-    this.#complete = new Promise((resolve, reject) => {
-      this.#onComplete = resolve;
-      this.#onIncomplete = reject;
-    });
     // Startup may fail before anything awaits this promise.
-    this.#complete.catch(() => undefined);
+    this.#complete.promise.catch(() => undefined);
   }
 
   peers(): PeerServer | undefined {
@@ -190,7 +184,7 @@ export class RaftQuorum implements MetadataQuorum {
    * Rejects with a SluiceError.
    */
   untilComplete(): Promise<void> {
-    return this.#complete;
+    return this.#complete.promise;
   }
 
   #run(identity: RaftIdentity, log: RaftLog): void {
@@ -274,7 +268,7 @@ export class RaftQuorum implements MetadataQuorum {
     const message = `${this.#options.directory} belongs to cluster ${this.image().clusterId}, but the controllers belong to a different cluster`;
     const remedy =
       'Check the addresses of the controllers, and which disks are mounted on this node and on the controllers.';
-    this.#onIncomplete(new SluiceError('FOREIGN_LOG_DIRECTORY', message, { remedy }));
+    this.#complete.reject(new SluiceError('FOREIGN_LOG_DIRECTORY', message, { remedy }));
   }
 
   #createSnapshotWriter(log: RaftLog, node: RaftNode): SnapshotWriter {
@@ -425,7 +419,7 @@ export class RaftQuorum implements MetadataQuorum {
     this.#running?.node.stop();
     this.#appends.rejectAll(error);
     this.#becomeInactive();
-    this.#onIncomplete(error);
+    this.#complete.reject(error);
     this.#options.onFailure(error);
   }
 
@@ -443,7 +437,7 @@ export class RaftQuorum implements MetadataQuorum {
     prepared.then(
       () => this.#becomeActive(epoch),
       // With several voters, a failure only means that this one has lost the leadership.
-      (error: SluiceError) => (this.#running!.isSoleVoter() ? this.#onIncomplete(error) : undefined),
+      (error: SluiceError) => (this.#running!.isSoleVoter() ? this.#complete.reject(error) : undefined),
     );
   }
 
@@ -542,7 +536,7 @@ export class RaftQuorum implements MetadataQuorum {
         : role.kind === 'follower' && role.committedEnd >= 0 && highWatermark >= role.committedEnd;
     if (!hasAll || !this.image().features.has(METADATA_VERSION_FEATURE)) return;
     this.#isComplete = true;
-    this.#onComplete();
+    this.#complete.resolve();
   }
 
   get isComplete(): boolean {
@@ -697,7 +691,7 @@ export class RaftQuorum implements MetadataQuorum {
   /** A leader first notifies the other voters, so that they elect a successor immediately. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#onComplete();
+    this.#complete.resolve();
     if (this.#running === undefined) return;
     this.#closing ??= this.#stop(this.#running);
     await this.#closing;

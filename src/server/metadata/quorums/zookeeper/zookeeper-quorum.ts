@@ -48,7 +48,6 @@ import {
 } from './controller-election.ts';
 import { type ControllerStartup, startController } from './controller-startup.ts';
 import { ControllerWrites, notController } from './controller-writes.ts';
-import { type Deferred, defer } from './deferred.ts';
 import { ElectionEligibility } from './election-eligibility.ts';
 import { findRunningKafka } from './kafka-members.ts';
 import { LiveBrokers } from './live-brokers.ts';
@@ -94,8 +93,8 @@ export class ZooKeeperQuorum implements MetadataQuorum, BrokerWatch {
   readonly #eligibility: ElectionEligibility;
   readonly #pastSessions = new Set<SessionId>();
   /** Settles when the broker has joined the cluster with this id. */
-  readonly #joined: Deferred<string> = defer();
-  readonly #firstImage: Deferred<void> = defer();
+  readonly #joined = Promise.withResolvers<string>();
+  readonly #firstImage = Promise.withResolvers<void>();
   #unreadableTopics: UnreadableTopics | undefined;
   #loop: Promise<void> | undefined;
   #session: ZooKeeper | undefined;

@@ -5,7 +5,7 @@ import type { FileSystem } from '../../../../common/base/files/file-system.ts';
 import type { BrokerId } from '../../../../common/base/units.ts';
 import { formerLogKind, readMetaProperties } from '../../../../server/storage/formats.ts';
 import type { Findings } from '../../../inspect/checks/findings.ts';
-import { findLogs, groupLogs, type StoredLog, totalBytes } from '../../../repair/stored-logs.ts';
+import { findLogs, type StoredLog, totalBytes } from '../../../repair/stored-logs.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
 
 const MAX_LISTED = 3;
@@ -61,7 +61,7 @@ export class StrayChecks {
       return;
     }
     const kindOf = ({ name }: StoredLog) => formerLogKind(`${directory}/${name}`, this.#fileSystem) ?? 'other';
-    for (const [kind, logs] of groupLogs(strays, kindOf)) {
+    for (const [kind, logs] of Map.groupBy(strays, kindOf)) {
       // One partition can have several kinds, so the topic does not tell which directory may be deleted.
       const names = [...new Set(logs.map(({ topic, name }) => (kind === 'other' ? topic : name)))];
       const listed = [...names.slice(0, MAX_LISTED), ...(names.length > MAX_LISTED ? ['...'] : [])].join(', ');

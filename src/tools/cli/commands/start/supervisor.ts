@@ -17,11 +17,9 @@ export class SupervisedBroker {
   #delayMs = MIN_DELAY_MS;
   /** If true, the process is not restarted when it exits. */
   isStopping = false;
-  #onReady: (addresses: string) => void = () => undefined;
+  readonly #ready = Promise.withResolvers<string>();
   /** Resolves with the advertised listeners when the broker is ready for the first time, perhaps after several attempts. */
-  readonly ready = new Promise<string>((resolve) => {
-    this.#onReady = resolve;
-  });
+  readonly ready = this.#ready.promise;
 
   constructor(start: () => BrokerProcess, logger: Logger, clock: Clock = systemClock) {
     this.#start = start;
@@ -34,7 +32,7 @@ export class SupervisedBroker {
     const startedMs = this.#clock.monotonicMs();
     const running = this.#start();
     this.#running = running;
-    running.ready.then(this.#onReady, () => undefined);
+    running.ready.then(this.#ready.resolve, () => undefined);
     void running.ended.then((reason) => {
       this.#running = undefined;
       if (this.isStopping) return;

@@ -33,10 +33,7 @@ export async function runWithCluster([program, ...args]: readonly string[], flag
 }
 
 async function serveParent(options: ControlledClusterOptions): Promise<void> {
-  let stop!: () => void;
-  const stopped = new Promise<void>((resolve) => {
-    stop = resolve;
-  });
+  const { promise: stopped, resolve: stop } = Promise.withResolvers<void>();
   const watches = [onStopSignal(stop), onParentEnd(stop)];
   // If the parent exited before the watch began, its closed pipe is the only sign.
   onOutputClosed(stop);

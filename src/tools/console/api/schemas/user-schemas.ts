@@ -76,10 +76,7 @@ export class UserSchemas {
 
   /** Rejects with NO_REGISTRY if there is none. */
   async ask<T>(operation: (registry: RegistryClient) => Promise<T>, signal?: AbortSignal): Promise<T> {
-    let end!: () => void;
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     try {
       const options = { ...TIMEOUTS, ...(await this.#registryOptions(ended)) };
       // If a broker goes down, another one can serve the built-in registry.
