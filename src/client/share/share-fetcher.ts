@@ -161,7 +161,7 @@ export class ShareFetcher {
 
   /** Resolves when the application has acknowledged all the records that it holds. */
   whenAcknowledged(timeoutMs: number): Promise<void> {
-    const holdsRecords = ({ locks }: LockedPartition): boolean => [...locks.values()].some(({ isHeld }) => isHeld);
+    const holdsRecords = ({ locks }: LockedPartition): boolean => locks.values().some(({ isHeld }) => isHeld);
     return this.#until(() => !this.#partitions().some(holdsRecords), timeoutMs);
   }
 
@@ -207,7 +207,7 @@ export class ShareFetcher {
   }
 
   #untilNoSession(test: (session: ShareSession) => boolean, timeoutMs: number): Promise<void> {
-    return this.#until(() => ![...this.#sessions.values()].some(test), timeoutMs);
+    return this.#until(() => !this.#sessions.values().some(test), timeoutMs);
   }
 
   async #until(isMet: () => boolean, timeoutMs: number): Promise<void> {

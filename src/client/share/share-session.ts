@@ -524,7 +524,7 @@ export class ShareSession {
         groupId,
         memberId,
         shareSessionEpoch: epoch,
-        isRenewAck: [...sent.values()].some(([first]) => first?.type === AcknowledgeType.RENEW),
+        isRenewAck: sent.values().some(([first]) => first?.type === AcknowledgeType.RENEW),
         topics: byTopic([...sent.keys()], (each) => withBatches(each, sent)),
       };
       // Send renewals on the fetch connection if it is free. A worker that is busy with long jobs does not fetch, so

@@ -59,7 +59,7 @@ export async function pruneBackups(store: BackupStore, { keep, earlier = [], dry
     for (const name of [...backups.map(manifestName), ...files.keys()]) await store.remove(name);
     for (const each of earlier) await pruneEarlier(each, kept);
   }
-  return { backups, files: files.size, bytes: [...files.values()].reduce((sum, bytes) => sum + bytes, 0) };
+  return { backups, files: files.size, bytes: files.values().reduce((sum, bytes) => sum + bytes, 0) };
 }
 
 async function pruneEarlier(store: BackupStore, kept: ReadonlySet<string>): Promise<void> {

@@ -20,7 +20,7 @@ export function isProviderSetting(name: string): boolean {
 }
 
 export function hasReference(text: string): boolean {
-  return text.includes('${') && [...text.matchAll(REFERENCE)].some(([, provider]) => PROVIDER_NAME.test(provider!));
+  return text.includes('${') && text.matchAll(REFERENCE).some(([, provider]) => PROVIDER_NAME.test(provider!));
 }
 
 /** Clients must not be able to make a broker read files or variables. The text follows `name=value: ` in a message. */

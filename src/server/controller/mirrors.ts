@@ -74,7 +74,7 @@ function checkKeys(image: MetadataImage, { mirror, mirrorId, keys }: SluiceAlter
     return apiError(ErrorCode.INVALID_REQUEST, 'the keys do not belong to the mirror');
   }
   if (!keys.some(({ name, value }) => name === mirrorKey(mirror, 'definition') && value === null)) return undefined;
-  const topic = [...image.topics.byName.keys()].find((name) => stateOf(image, name)?.mirrorId === mirrorId);
+  const topic = image.topics.byName.keys().find((name) => stateOf(image, name)?.mirrorId === mirrorId);
   return topic === undefined ? undefined : apiError(ErrorCode.POLICY_VIOLATION, `${mirror} still mirrors ${topic}`);
 }
 
@@ -94,7 +94,7 @@ function checkSizes(
   // Updates to an existing definition are exempt from the limit, so that it never blocks a failover.
   const counted = keys.filter(({ name }) => revision === 0 || name !== mirrorKey(mirror, 'definition'));
   const added = counted.reduce((sum, { name, value }) => sum + bytesOf(value) - bytesOf(stored.get(name)), 0);
-  if (added <= 0 || [...stored.values()].reduce((sum, value) => sum + bytesOf(value), added) <= MAX_STORED_BYTES)
+  if (added <= 0 || stored.values().reduce((sum, value) => sum + bytesOf(value), added) <= MAX_STORED_BYTES)
     return undefined;
   return apiError(
     ErrorCode.POLICY_VIOLATION,
@@ -164,7 +164,7 @@ export function checkMirroredTopic(
 
 export function checkServesMirrors(image: MetadataImage, { features = [] }: BrokerRegistration): ApiError | undefined {
   if (servesMirrors({ features }) || mirrorNames(image).length === 0) return undefined;
-  const topic = [...image.topics.byName.keys()].find((name) => stateOf(image, name) !== undefined);
+  const topic = image.topics.byName.keys().find((name) => stateOf(image, name) !== undefined);
   if (topic === undefined) return undefined;
   return apiError(
     ErrorCode.UNSUPPORTED_VERSION,

@@ -9,7 +9,7 @@ import type { MetadataImage } from '../metadata/image.ts';
 import { type ApiError, apiError } from './api-error.ts';
 
 export function whyNoQueues(image: MetadataImage): string | undefined {
-  const other = [...image.brokers.values()].find((broker) => !servesQueues(broker));
+  const other = image.brokers.values().find((broker) => !servesQueues(broker));
   return other && `broker ${other.id} is Apache Kafka or an older Sluice, and must be upgraded or unregistered`;
 }
 

@@ -37,5 +37,5 @@ export function unstorableReason(image: MetadataImage, name: string, added: Iter
 }
 
 function brokerWith(image: MetadataImage, feature: string): BrokerImage | undefined {
-  return [...image.brokers.values()].find(({ features }) => features.some(({ name }) => name === feature));
+  return image.brokers.values().find(({ features }) => features.some(({ name }) => name === feature));
 }

@@ -200,7 +200,7 @@ class ImageBuilder {
     const only = topicName === '' ? undefined : this.#idOf(topicName);
     if (topicName !== '' && only === undefined) return;
     const ids = only === undefined ? [...this.#from.topics.byId.keys(), ...this.#topics.keys()] : [only];
-    const raisesEpoch = [...(this.#controllers ?? this.#from.controllers).values()].some(isKafkaController);
+    const raisesEpoch = (this.#controllers ?? this.#from.controllers).values().some(isKafkaController);
     for (const id of new Set(ids)) {
       if (this.#topicOf(id) === undefined) continue;
       const topic = this.#changedTopic(id);

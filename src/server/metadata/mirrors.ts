@@ -35,6 +35,6 @@ export function mirrorsWithSecrets(image: MetadataImage): string[] {
 
 /** Why mirrors cannot be used, if so. A broker without mirror support would let producers write to mirrored topics. */
 export function whyNoMirrors(image: MetadataImage): string | undefined {
-  const other = [...image.brokers.values()].find((broker) => !servesMirrors(broker));
+  const other = image.brokers.values().find((broker) => !servesMirrors(broker));
   return other && `broker ${other.id} is Apache Kafka or an older Sluice, and must be upgraded or unregistered`;
 }

@@ -122,7 +122,7 @@ function isSecured(config: BrokerConfig, protocols: ReadonlyMap<string, Security
   if (config.get('process.roles').includes('broker')) return authenticatesRemoteClients(config);
   return (
     config.get('authorizer.class.name') !== '' ||
-    [...config.given.keys()].some((name) => /(sasl\.jaas\.config|^ssl\.keystore\.(location|key))$/.test(name)) ||
+    config.given.keys().some((name) => /(sasl\.jaas\.config|^ssl\.keystore\.(location|key))$/.test(name)) ||
     // The default map has entries such as SSL:SSL.
     [...protocols].some(([name, protocol]) => protocol !== 'PLAINTEXT' && name !== protocol)
   );

@@ -102,9 +102,11 @@ function lateOpening(
 
 function awaitsDirectory(brokerId: BrokerId, image: MetadataImage): boolean {
   if ((image.brokers.get(brokerId)?.logDirs.length ?? 0) < 2) return false;
-  return [...image.topics.byId.values()].some(({ partitions }) =>
-    partitions.some((each) => each.leader < 0 && !isOnlineDirectory(image, brokerId, directoryOf(each, brokerId))),
-  );
+  return image.topics.byId
+    .values()
+    .some(({ partitions }) =>
+      partitions.some((each) => each.leader < 0 && !isOnlineDirectory(image, brokerId, directoryOf(each, brokerId))),
+    );
 }
 
 const UNTOUCHED_TIER = {

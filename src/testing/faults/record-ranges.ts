@@ -69,7 +69,7 @@ export function fetchedRanges(cluster: RunningCluster, { header }: DecodedReques
   const groups = allGroups(cluster).filter(
     (group) =>
       (group instanceof ClassicGroup || (group instanceof ModernGroup && group.type === 'consumer')) &&
-      [...group.members.values()].some(({ clientId }) => clientId === (header.clientId ?? '')),
+      group.members.values().some(({ clientId }) => clientId === (header.clientId ?? '')),
   );
   return (response as FetchResponse).responses.flatMap(({ topic: name, topicId, partitions }) => {
     const topic = topicName(cluster, topicId, name);

@@ -100,7 +100,10 @@ function hostAclsOf(services: BrokerServices): HostAcls {
     applyTo: (user) => {
       if (services.accessControl.authorizer === undefined) return false;
       if (user !== undefined && superUsers.includes(`User:${user}`)) return false;
-      return [...services.quorum.image().security.acls.values()].some((acl) => dependsOnHost(acl, user));
+      return services.quorum
+        .image()
+        .security.acls.values()
+        .some((acl) => dependsOnHost(acl, user));
     },
   };
 }

@@ -50,7 +50,7 @@ export function tokenSourceOf(settings: TokenSettings, dependencies: TokenSettin
   const { option, jaas } = settings;
   const text = option('sasl.oauthbearer.token.endpoint.url');
   if (text === undefined) {
-    if ([...jaas.keys()].some((name) => name.startsWith('unsecuredLogin'))) {
+    if (jaas.keys().some((name) => name.startsWith('unsecuredLogin'))) {
       return () => createUnsecuredToken(jaas, dependencies);
     }
     throw invalid('sasl.oauthbearer.token.endpoint.url: is missing');

@@ -181,7 +181,7 @@ class StatementReader {
       return;
     }
     if (values.has(field)) throw this.#error(`${field.name} is set twice`);
-    const rival = field.oneof && [...values.keys()].find((each) => each.oneof === field.oneof);
+    const rival = field.oneof && values.keys().find((each) => each.oneof === field.oneof);
     if (rival !== undefined) throw this.#error(`${rival.name} and ${field.name} belong to one oneof`);
     values.set(field, value);
   }

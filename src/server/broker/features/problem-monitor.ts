@@ -86,7 +86,7 @@ export class ProblemMonitor {
     for (const [key, { summary, seenMs }] of this.#logged) {
       if (nowMs - seenMs < RECOVERY_MS) continue;
       this.#logged.delete(key);
-      const hasOtherCause = [...this.#logged.values()].some((other) => other.summary === summary);
+      const hasOtherCause = this.#logged.values().some((other) => other.summary === summary);
       if (!hasOtherCause) this.#logger.info('Problem resolved', { problem: summary });
     }
   }

@@ -452,6 +452,6 @@ export class ClusterMembership {
 
   #hasOtherBrokers(): boolean {
     const image = this.#dependencies.quorum.image();
-    return [...image.brokers.keys()].some((id) => id !== this.#options.brokerId && isActiveBroker(image, id));
+    return image.brokers.keys().some((id) => id !== this.#options.brokerId && isActiveBroker(image, id));
   }
 }

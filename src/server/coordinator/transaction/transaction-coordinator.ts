@@ -245,7 +245,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
   settledPartitions(): { partition: number; leaderEpoch: number }[] {
     if (this.holds.hasRunningCommits) return [];
     const isSettled = ({ phase, state }: TransactionsShard): boolean =>
-      phase === 'active' && ![...state.transactions.values()].some(({ status }) => status === 'PrepareCommit');
+      phase === 'active' && !state.transactions.values().some(({ status }) => status === 'PrepareCommit');
     return this.shards()
       .filter(isSettled)
       .map(({ partition: { partition, state } }) => ({ partition, leaderEpoch: state.leaderEpoch }));

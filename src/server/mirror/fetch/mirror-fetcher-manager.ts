@@ -41,7 +41,7 @@ export class MirrorFetcherManager {
     this.#context = {
       ...context,
       changeState: (partition, change) => this.#stateChanges.run(() => this.#changeState(partition, change)),
-      loopCount: () => [...this.#links.values()].reduce((sum, link) => sum + link.loopCount, 0),
+      loopCount: () => this.#links.values().reduce((sum, link) => sum + link.loopCount, 0),
       rateShares: (mirror) => this.#shares.getOrInsertComputed(mirror.name, () => this.#countLeaders(mirror)),
     };
     this.#isBlocked = whyNoMirrors(context.image()) !== undefined;

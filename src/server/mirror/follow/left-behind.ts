@@ -67,7 +67,7 @@ async function leftGroups(job: MirrorJob): Promise<MirrorLeftover[]> {
     names: empty.toSorted(),
   };
   const found = [...(empty.length > 0 ? [ofEmpty] : []), ...unknown([...problems, ...failures])];
-  if (problems.length > 0 || ![...groups.values()].every(mayHaveMembers)) return found;
+  if (problems.length > 0 || !groups.values().every(mayHaveMembers)) return found;
   const message =
     "the source lists no stopped groups. It may hide them, as Azure Event Hubs does, or the mirror's user may lack Describe permission on them";
   const remedy = mirror.isFinished

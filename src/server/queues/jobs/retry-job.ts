@@ -52,7 +52,7 @@ export async function retryJob(
   const firstOffset = retried?.firstOffset ?? offset;
   // During the read, another request may have retried the job, or added one with its id.
   if (queries.findRetriable(ownId ?? `${source.partition}-${firstOffset}`, offset) === undefined) return NOT_RETRIED;
-  if (![...state.all.values()].every((table) => state.hasCapacity(table, unindexedIds.size + 1))) return FULL;
+  if (!state.all.values().every((table) => state.hasCapacity(table, unindexedIds.size + 1))) return FULL;
   const bytes = batchOf(cursor, clock.wallMs());
   // Append as the coordinator, because the job may have fit within the topic's size limit only when compressed.
   const outcome = source.append(bytes, { origin: 'coordinator' }, ALL_REPLICAS);

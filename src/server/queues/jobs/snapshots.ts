@@ -99,7 +99,7 @@ export class Snapshots {
       void this.#inTurn(async () => (await writer.committed()) || this.adopt({ ...this.#last, retainFrom }));
       return;
     }
-    const rows = [...state.all.values()].reduce((sum, { size }) => sum + size, 0);
+    const rows = state.all.values().reduce((sum, { size }) => sum + size, 0);
     if (!log.space.allowsClaimedWrites || (log.space.isFull && rows > MAX_ROWS_ON_FULL_DISK)) return;
     this.#nextReleaseMs = clock.monotonicMs() + this.#last.bytes / RELEASE_BYTES_PER_MS;
     writer.writeAll();

@@ -112,7 +112,7 @@ export class Tables {
     if (unnamed === undefined || this.all.size === 1) return false;
     const [first] = unnamed.rows(0);
     const firstOffset = first?.offset ?? unnamed.indexedTo;
-    return [...this.all.values()].some((table) => table !== unnamed && table.seed.startOffset <= firstOffset);
+    return this.all.values().some((table) => table !== unnamed && table.seed.startOffset <= firstOffset);
   }
 
   #rename(table: Table, group: string | null): void {

@@ -65,7 +65,7 @@ export class DelayedCopies {
   #lacksCopies({ source, state }: JobLedger): boolean {
     if (source.log.config.tier !== undefined) return false;
     if (topicConfigsOf(this.#dependencies.image(), source.topic).has(DELAYED_DELIVERY_CONFIG)) return false;
-    return [...state.all.values()].some((table) => table.hasPlainDelay);
+    return state.all.values().some((table) => table.hasPlainDelay);
   }
 
   /** Resolves to the error message if the controller rejects the change. */

@@ -379,7 +379,7 @@ export class LogDirectory {
 
   /** Writes nothing in a directory that has never had an aborted transaction. */
   async checkpointAborts(): Promise<void> {
-    this.#hasAborts ||= [...this.logs.values()].some((log) => abortMarkers(log).length > 0);
+    this.#hasAborts ||= this.logs.values().some((log) => abortMarkers(log).length > 0);
     if (this.#hasAborts) await this.#checkpoint(ABORTS_FILE, abortMarkers);
   }
 
@@ -627,7 +627,7 @@ export class LogDirectory {
   /** Call after a cancelled startup. If it modified no log, the next startup can skip recovery. */
   keepCleanShutdown(): void {
     if (!this.online || this.loaded || !this.wasCleanShutdown || this.isSuspect) return;
-    const isChanged = [...this.logs.values()].some(({ flushes }) => flushes.isUnsynced);
+    const isChanged = this.logs.values().some(({ flushes }) => flushes.isUnsynced);
     if (!isChanged) this.markClean(this.previousBrokerEpoch);
   }
 

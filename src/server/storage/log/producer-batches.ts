@@ -49,7 +49,7 @@ export async function restoreBatchesAsync(log: LogParts, offset: Offset): Promis
 function searchBefore({ segments, producers, clock, fileSystem }: LogParts, offset: Offset): BatchHistory | undefined {
   const last = segments.indexOf(offset - 1);
   const newest = segments.all[last];
-  const mayLackBatches = [...producers.entries.values()].some(({ batches }) => batches.length === 1);
+  const mayLackBatches = producers.entries.values().some(({ batches }) => batches.length === 1);
   if (!mayLackBatches || newest === undefined) return undefined;
   if (clock.wallMs() - fileSystem.modifiedMs(newest.file.path) > MAX_AGE_MS) return undefined;
   const spans: Span[] = [];

@@ -96,7 +96,7 @@ export async function verifyDirectory(
   }
   compareCheckpoints(directory, checkpoints, logs, findings);
   findings.flush();
-  const sum = (count: (log: VerifiedLog) => number): number => [...logs.values()].reduce((n, log) => n + count(log), 0);
+  const sum = (count: (log: VerifiedLog) => number): number => logs.values().reduce((n, log) => n + count(log), 0);
   return {
     partitions: logs.size,
     segments: sum(({ segments }) => segments),
@@ -119,7 +119,7 @@ function partitionsIn(
     if (!isDirectory || name === CACHE_DIRECTORY || isNestedBrokerDirectory(name)) continue;
     const path = `${directory}/${name}`;
     const named = parsePartitionDirectory(name)?.kind;
-    const isListed = [...checkpoints.values()].some((offsets) => offsets.has(name)) || name.startsWith(METADATA_TOPIC);
+    const isListed = checkpoints.values().some((offsets) => offsets.has(name)) || name.startsWith(METADATA_TOPIC);
     const kind = named === 'live' && !isListed && lacksKafkaFiles(path, fileSystem) ? undefined : named;
     if (kind === 'live') paths.push(path);
     else if (kind === 'deleted') {

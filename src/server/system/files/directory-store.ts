@@ -88,15 +88,11 @@ export class DirectoryStore {
 }
 
 async function readInto(memory: Buffer, path: string): Promise<Buffer> {
-  const file = await open(path);
-  try {
-    for (let done = 0; ;) {
-      const { bytesRead } = await file.read(memory, done, memory.length - done, done);
-      done += bytesRead;
-      if (bytesRead === 0 || done === memory.length) return memory.subarray(0, done);
-    }
-  } finally {
-    await file.close();
+  await using file = await open(path);
+  for (let done = 0; ;) {
+    const { bytesRead } = await file.read(memory, done, memory.length - done, done);
+    done += bytesRead;
+    if (bytesRead === 0 || done === memory.length) return memory.subarray(0, done);
   }
 }
 

@@ -20,10 +20,6 @@ export async function prefetch(directory: string, what: 'names' | 'files'): Prom
 
 async function readTail(path: string, size: number): Promise<void> {
   const bytes = Math.min(size, TAIL_BYTES);
-  const file = await open(path, 'r');
-  try {
-    await file.read(Buffer.allocUnsafe(bytes), 0, bytes, size - bytes);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, 'r');
+  await file.read(Buffer.allocUnsafe(bytes), 0, bytes, size - bytes);
 }

@@ -227,7 +227,7 @@ export class SimulatedDisk {
   /** The spelling that a name has in a directory. */
   storedName({ entries }: SimulatedDirectory, name: string): string {
     if (this.rules === 'linux' || entries.has(name)) return name;
-    return [...entries.keys()].find((each) => each.toLowerCase() === name.toLowerCase()) ?? name;
+    return entries.keys().find((each) => each.toLowerCase() === name.toLowerCase()) ?? name;
   }
 
   /** The file or directory at an absolute path. */
@@ -363,7 +363,7 @@ class SimulatedProcess implements FileSystem {
     if (node === undefined || !this.isWindows) return false;
     return node instanceof SimulatedFile
       ? this.#openCounts.has(node)
-      : [...node.entries.values()].some((each) => this.#isInUse(each));
+      : node.entries.values().some((each) => this.#isInUse(each));
   }
 
   openExisting(path: string): FileHandle {

@@ -187,7 +187,7 @@ export class AttachedSource implements SegmentSource {
       wantsExpired: true,
       known: this.#scanned?.manifests,
     });
-    const last = [...scanned.manifests.values()].find(({ segment }) => endsAt(segment, end));
+    const last = scanned.manifests.values().find(({ segment }) => endsAt(segment, end));
     let problem = scanned.problems[0];
     try {
       if (last !== undefined) this.#open ??= await loadOpenTransactions(store, last, signal);
@@ -223,5 +223,5 @@ export class AttachedSource implements SegmentSource {
 function expiredTo({ description, log, manifests, problems }: ScannedPartition): Offset {
   if (description !== undefined) return log.startOffset;
   if (manifests.size === 0 || problems.length > 0) return 0;
-  return [...manifests.values()].reduce((first, { segment }) => Math.min(first, segment.startOffset), Infinity);
+  return manifests.values().reduce((first, { segment }) => Math.min(first, segment.startOffset), Infinity);
 }

@@ -84,7 +84,7 @@ export class TopicCatalog implements Catalog {
   }
 
   *problems(): Iterable<Problem> {
-    const error = this.#creationError ?? [...this.#shards.values()].find((shard) => shard.error)?.error;
+    const error = this.#creationError ?? this.#shards.values().find((shard) => shard.error)?.error;
     if (error !== undefined) yield { kind: CATALOG, subject: '__remote_log_metadata', failure: failureOf(error) };
   }
 

@@ -114,7 +114,7 @@ export class Memberships {
   }
 
   #isConnected(group: string): boolean {
-    return [...this.#connections.values()].some((groups) => groups.has(group));
+    return this.#connections.values().some((groups) => groups.has(group));
   }
 }
 

@@ -71,7 +71,7 @@ export class Service {
   }
 
   get hasFailed(): boolean {
-    return [...this.#live.keys()].some(({ state, hasFailed }) => state === 'running' && hasFailed);
+    return this.#live.keys().some(({ state, hasFailed }) => state === 'running' && hasFailed);
   }
 
   get hasAbandonedInstance(): boolean {

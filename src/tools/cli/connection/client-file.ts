@@ -82,9 +82,9 @@ export function brokersIn(properties: ClientProperties, path: string, flag = '--
   }
   if (brokers !== undefined || alias !== undefined) return brokers ?? alias;
   // For example, spring.kafka.bootstrap-servers. Ignoring it would send the command to a different cluster.
-  const similar = [...properties.keys()].find((name) =>
-    /^(?!controller\.quorum\.).*bootstrap(?:$|[._-]?(?:se|co))/i.test(name),
-  );
+  const similar = properties
+    .keys()
+    .find((name) => /^(?!controller\.quorum\.).*bootstrap(?:$|[._-]?(?:se|co))/i.test(name));
   if (similar === undefined) return undefined;
   throw invalidSetting(
     path,

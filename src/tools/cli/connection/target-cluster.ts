@@ -171,7 +171,7 @@ function environmentProperties(environment: Environment): ClientProperties {
  * to the broker.
  */
 function withDefaults(properties: ClientProperties): ClientProperties {
-  const usesSasl = [...properties.keys()].some((name) => name.startsWith('sasl.'));
+  const usesSasl = properties.keys().some((name) => name.startsWith('sasl.'));
   const defaults = [
     ['security.protocol', usesSasl ? 'SASL_SSL' : 'SSL'],
     ['sasl.mechanism', properties.get('sasl.mechanisms') ?? 'SCRAM-SHA-256'],

@@ -19,10 +19,7 @@ export function* compareObjects(reader: SchemaNode, written: Written, comparer: 
   const count = { min: Math.max(min, written.required.size), max: Math.min(max, closed?.properties.size ?? max) };
   yield* compareCounts(reader.propertyCount, count, 'Properties', 'properties');
   const { propertyNames } = reader;
-  if (
-    propertyNames &&
-    !(closed && [...closed.properties.keys()].every((name) => comparer.accepts(propertyNames, name)))
-  ) {
+  if (propertyNames && !closed?.properties.keys().every((name) => comparer.accepts(propertyNames, name))) {
     const names = comparer.written([OF_KIND.string, ...written.all((node) => node.propertyNames)]);
     yield* at('.<names>', comparer.compare(propertyNames, names));
   }

@@ -97,7 +97,7 @@ function spread(topics: TopicPartitions, seats: Seat[]): void {
 /** The remainder goes to the members that already have the most partitions. */
 function divideCapacity(seats: readonly Seat[], total: number, topics: TopicPartitions): void {
   const held = ({ previous }: Seat): number =>
-    [...topics.keys()].reduce((sum, topicId) => sum + (previous.get(topicId)?.size ?? 0), 0);
+    topics.keys().reduce((sum, topicId) => sum + (previous.get(topicId)?.size ?? 0), 0);
   const ranked = seats.map((seat) => ({ seat, held: held(seat) })).sort((left, right) => right.held - left.held);
   for (const [rank, { seat }] of ranked.entries()) {
     seat.capacity = Math.floor(total / seats.length) + (rank < total % seats.length ? 1 : 0);

@@ -71,7 +71,7 @@ export class GroupInvariantChecker {
 
   /** A static member with a new member id has the assignment that the leader sent for the old one. */
   #assignmentOfReplaced(all: ReadonlyMap<string, string>, assignment: string): string | undefined {
-    return [...all.values()].find((each) => each === assignment);
+    return all.values().find((each) => each === assignment);
   }
 
   /** Checks that no two members of the same generation own a partition. */

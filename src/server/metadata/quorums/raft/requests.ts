@@ -173,7 +173,7 @@ function knownNodes(turn: Turn): Peer[] {
 }
 
 function hasRequestInFlight({ state }: Turn): boolean {
-  return [...state.peers.values()].some(({ requestId }) => requestId !== undefined);
+  return state.peers.values().some(({ requestId }) => requestId !== undefined);
 }
 
 function nextFetch({ state, options }: Turn): FetchRequest {

@@ -189,9 +189,9 @@ class GroupsDemo {
     for (const { group, partitions } of this.#consumers) {
       countsByGroup.set(group, [...(countsByGroup.get(group) ?? []), partitions]);
     }
-    const isEven = [...countsByGroup.values()].every((counts) =>
-      counts.every((count) => count === PARTITIONS / counts.length),
-    );
+    const isEven = countsByGroup
+      .values()
+      .every((counts) => counts.every((count) => count === PARTITIONS / counts.length));
     const names = new Set([...this.#consumers].map(({ name }) => name));
     const isReported = this.#groups.every(({ partitions }) =>
       partitions.every(({ owner }) => owner !== undefined && names.has(owner)),

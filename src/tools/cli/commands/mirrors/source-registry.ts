@@ -39,7 +39,7 @@ export async function registryOf(
 }
 
 function userIn(properties: ClientProperties, origin: string, sasl: MirrorLogin['sasl']) {
-  const other = [...properties.keys()].find((name) => BEARER_SETTING.test(name));
+  const other = properties.keys().find((name) => BEARER_SETTING.test(name));
   if (other !== undefined) throw invalidSetting(origin, other, ONLY_PASSWORDS);
   return registryUserIn(properties, origin, () => sasl);
 }

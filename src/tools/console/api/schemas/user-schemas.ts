@@ -231,7 +231,7 @@ function noneUnlessAway(error: unknown): [] {
  */
 function candidatesFor(fullName: string, versions: readonly SchemaVersion[]): SchemaVersion[] {
   const words = fullName.split('.');
-  const declares = (text: string) => [...text.matchAll(/\bmessage\s+(\w+)/g)].some(([, name]) => name === words.at(-1));
+  const declares = (text: string) => text.matchAll(/\bmessage\s+(\w+)/g).some(([, name]) => name === words.at(-1));
   return versions
     .filter(
       ({ schemaType, schema }) =>

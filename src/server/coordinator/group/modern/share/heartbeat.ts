@@ -118,7 +118,7 @@ function advance(
     : withoutState(group, subscriptions.topics(), image, (name) => startsAtEarliest(shares, group, updated, name));
   // The group epoch serves as the state epoch. Bumping it keeps a late call from an earlier attempt from erasing the
   // state.
-  const isRetry = [...missing.keys()].some((topicId) => group.statePartitions.initializing.has(topicId));
+  const isRetry = missing.keys().some((topicId) => group.statePartitions.initializing.has(topicId));
   const canAssignMore = group.assignmentEpoch >= group.groupEpoch && group.hasUnassignedPartitions(image);
   const groupEpoch = shares.updateGroupEpoch(group, () => subscriptions, hasNewTopics || canAssignMore || isRetry);
   const target = shares.updateTarget(group, updated, groupEpoch.epoch, (members) => assign(group, members, image));
@@ -139,7 +139,7 @@ function advance(
 function startsAtEarliest(shares: ShareGroups, group: ShareGroup, updated: ShareMember, topic: string): boolean {
   if (shares.hasOffsetReset(group.groupId)) return false;
   const members = new Map(group.members).set(updated.memberId, updated);
-  return [...members.values()].some((each) => each.startsAtEarliest && each.subscribedTopicNames.has(topic));
+  return members.values().some((each) => each.startsAtEarliest && each.subscribedTopicNames.has(topic));
 }
 
 /**

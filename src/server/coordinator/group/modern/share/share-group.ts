@@ -78,9 +78,7 @@ export class ShareGroup extends ModernGroup<ShareMember, TopicPartitions> {
       const assigned = new Set([...this.targets.values()].flatMap((target) => [...(target.get(topicId) ?? [])]));
       const isPartial = ({ memberId, subscribedTopicNames }: ShareMember): boolean =>
         subscribedTopicNames.has(topic.name) && (this.targets.get(memberId)?.get(topicId)?.size ?? 0) < partitions.size;
-      return (
-        assigned.size < partitions.size || (isQueueTopic(topicId, image) && [...this.members.values()].some(isPartial))
-      );
+      return assigned.size < partitions.size || (isQueueTopic(topicId, image) && this.members.values().some(isPartial));
     });
     return this.#hasUnassigned;
   }

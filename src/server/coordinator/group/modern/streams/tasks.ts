@@ -70,11 +70,11 @@ export function toTaskList(tasks: TaskSet): { subtopologyId: string; partitions:
 
 /** Whether `whole` has every task of `part` in the same role. */
 export function containsAll(whole: Tasks, part: Tasks): boolean {
-  return whole === part || ROLES.every((role) => [...part[role].keys()].every((task) => whole[role].has(task)));
+  return whole === part || ROLES.every((role) => part[role].keys().every((task) => whole[role].has(task)));
 }
 
 export function containsAny(left: Tasks, right: Tasks): boolean {
-  return ROLES.some((role) => [...right[role].keys()].some((task) => left[role].has(task)));
+  return ROLES.some((role) => right[role].keys().some((task) => left[role].has(task)));
 }
 
 /** Ignores epochs. */

@@ -47,7 +47,7 @@ export function planTopics(subtopologies: readonly Subtopology[], existing: Coun
     }
     for (const topic of subtopology.stateChangelogTopics) internal.set(topic.name, { ...topic, partitions: tasks });
   }
-  const total = [...taskCounts.values()].reduce((sum, count) => sum + count, 0);
+  const total = taskCounts.values().reduce((sum, count) => sum + count, 0);
   if (total > MAX_TASKS) return invalid(`The topology has ${total} tasks. The maximum is ${MAX_TASKS}.`);
   const partitionCounts = new Map(Array.from(internal, ([name, { partitions }]) => [name, partitions]));
   return (
