@@ -18,8 +18,8 @@ import {
   installPythonPackage,
 } from '../harness/system/toolchain.ts';
 
-const JAVA_VERSION = '2.0.2';
-const PYTHON_VERSION = '4.15.0';
+const JAVA_VERSION = '2.0.5';
+const PYTHON_VERSION = '4.16.0';
 const INSTALL_TIMEOUT_MS = 300_000;
 
 export const TESTCONTAINERS = {

@@ -9,7 +9,7 @@ import type { Available } from '../../harness/system/toolchain.ts';
 import { JavaProcess } from '../java-process.ts';
 
 /** The release of the file connectors, which work only with the same release of Kafka Connect. */
-export const CONNECT_VERSION = '4.3.1';
+export const CONNECT_VERSION = '4.4.0';
 const POM = join(projectRoot, 'test', 'ecosystem', 'connect', 'pom.xml');
 const START_TIMEOUT_MS = 180_000;
 const POLL_MS = 100;

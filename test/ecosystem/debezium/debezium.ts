@@ -6,7 +6,7 @@ import { projectRoot } from '../../harness/system/paths.ts';
 import type { Available } from '../../harness/system/toolchain.ts';
 import type { Postgres } from './postgres.ts';
 
-export const DEBEZIUM_VERSION = '3.7.1.Final';
+export const DEBEZIUM_VERSION = '3.8.0.Final';
 
 /** The class path of Kafka Connect with Debezium, or the reason why it is not available. */
 export function findDebezium(): Promise<Available<string>> {

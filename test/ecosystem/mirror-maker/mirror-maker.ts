@@ -8,7 +8,7 @@ import { unusedPorts } from '../../harness/system/ports.ts';
 import type { Available } from '../../harness/system/toolchain.ts';
 import { JavaProcess } from '../java-process.ts';
 
-export const MIRROR_MAKER_VERSION = '4.3.2';
+export const MIRROR_MAKER_VERSION = '4.4.0';
 
 /** The class path of MirrorMaker, or the reason why it is not available. */
 export function findMirrorMaker(): Promise<Available<string>> {

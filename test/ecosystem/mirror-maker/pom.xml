@@ -8,7 +8,7 @@
   <packaging>pom</packaging>
   <properties>
     <!-- mirror-maker.ts sets the release. -->
-    <kafka.version>4.3.2</kafka.version>
+    <kafka.version>4.4.0</kafka.version>
   </properties>
   <dependencies>
     <dependency>

@@ -62,7 +62,7 @@ export interface Ensemble {
 }
 
 /** Debian's 3.8.0 sometimes stops committing writes after an election. */
-const ZOOKEEPER_VERSION = '3.9.6';
+const ZOOKEEPER_VERSION = '3.10.0';
 const START_TIMEOUT_MS = 60_000;
 const POLL_MS = 50;
 const PROBE_TIMEOUT_MS = 1000;

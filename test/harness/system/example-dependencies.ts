@@ -21,7 +21,7 @@ type JavaExample = 'java' | 'spring-boot' | 'wallet-spring-boot';
 const EXAMPLES = join(projectRoot, 'examples');
 /** The tests build and install it. */
 const SLUICE_DEPENDENCY = /<dependency>\s*<groupId>local\.sluice<.*?<\/dependency>/s;
-const SPRING_BOOT_VERSION = '4.2.0';
+const SPRING_BOOT_VERSION = '4.2.1';
 const SPRING_BOOT_3_VERSION = '3.5.16';
 const DOWNLOAD_TIMEOUT_MS = 300_000;
 

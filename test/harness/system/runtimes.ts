@@ -8,9 +8,9 @@ import { type Available, absent, buildOnce } from './toolchain.ts';
 export const RUNTIME_VERSIONS = {
   node: '24.24.0',
   bun: '1.5.0',
-  deno: '2.9.6',
+  deno: '2.9.10',
   pnpm: '12.31.0',
-  webpack: '5.114.4',
+  webpack: '5.114.6',
 } as const;
 type Program = keyof typeof RUNTIME_VERSIONS;
 export type Runtime = Exclude<Program, 'pnpm' | 'webpack'>;

@@ -14,7 +14,7 @@ import { runSuccessfully } from './program.ts';
 export type Available<T> =
   { readonly value: T; readonly reason?: undefined } | { readonly value?: undefined; readonly reason: string };
 
-export const CONFLUENT_KAFKA_VERSION = '2.16.2';
+export const CONFLUENT_KAFKA_VERSION = '2.17.0';
 const BUILD_TIMEOUT_MS = 300_000;
 const JAR = 'classes.jar';
 

@@ -2,7 +2,7 @@
  * Runs operations with kafkajs. `consume` always reads all partitions from the beginning, because kafkajs reads only through
  * consumer groups.
  */
-import nodeZstd from '@toondepauw/node-zstd';
+import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import kafkajs from 'kafkajs';
 import snappy from 'kafkajs-snappy';
 import lz4 from 'lz4-napi';
@@ -10,16 +10,14 @@ import { ConsumedRecords, readRecords, runScript } from './script.js';
 
 const { CompressionCodecs, CompressionTypes, ConfigResourceTypes, Kafka, logLevel } = kafkajs;
 
-const decoder = new nodeZstd.Decoder();
-const encoder = new nodeZstd.Encoder(3);
 CompressionCodecs[CompressionTypes.Snappy] = snappy;
 CompressionCodecs[CompressionTypes.LZ4] = () => ({
   compress: (content) => lz4.compressFrame(content.buffer, { blockMode: 0 }),
   decompress: (buffer) => lz4.decompressFrame(buffer),
 });
 CompressionCodecs[CompressionTypes.ZSTD] = () => ({
-  compress: (content) => encoder.encode(content.buffer),
-  decompress: (buffer) => decoder.decode(buffer),
+  compress: (content) => zstdCompressSync(content.buffer),
+  decompress: (buffer) => zstdDecompressSync(buffer),
 });
 
 const CODECS = {
