@@ -9,22 +9,22 @@ inputs:
 runs:
   using: composite
   steps:
-    - uses: actions/setup-node@v5
+    - uses: actions/setup-node@v7
       with:
         node-version: 20
         cache: npm
-    - uses: actions/setup-python@v6
+    - uses: actions/setup-python@v7
       with:
         python-version: '3.15'
-    - uses: actions/setup-java@v5
+    - uses: actions/setup-java@v6
       with:
         distribution: temurin
         java-version: 25
-    - uses: actions/setup-go@v6
+    - uses: actions/setup-go@v7
       with:
         go-version: '1.27'
         cache: false
-    - uses: actions/cache@v4
+    - uses: actions/cache@v6
       with:
         path: |
           ~/.cache/sluice-test
@@ -32,7 +32,7 @@ runs:
         key: downloads-${{ inputs.cache-name }}-${{ hashFiles('test/**/*pom.xml', 'test/**/go.sum', 'test/**/package-lock.json', 'test/harness/**', 'examples/*/pom.xml', 'java/**/pom.xml', 'python/check-requirements.txt', 'test/deploy/tools.ts', 'scripts/protocol/kafka-definitions.ts') }}
         restore-keys: downloads-${{ inputs.cache-name }}-
     # Object stores and the programs for the tests of deploy/ come from conda-forge.
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
     # The runner has systemd, which would start the server of each package that the scripts install.
     - run: printf '#!/bin/sh\nexit 101\n' | sudo tee /usr/sbin/policy-rc.d && sudo chmod +x /usr/sbin/policy-rc.d
       shell: bash
