@@ -6,7 +6,6 @@ import { KAFKA_VERSION } from '../harness/kafka/kafka-jars.ts';
 import { mavenClassPath } from '../harness/kafka/maven-jars.ts';
 import { cacheDirectory, clientsDirectory } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
-import { findRuntime } from '../harness/system/runtimes.ts';
 import {
   type Available,
   absent,
@@ -29,10 +28,7 @@ export const TESTCONTAINERS = {
   Python: findForPython,
 } as const satisfies Record<string, () => Promise<Available<Invocation>>>;
 
-/** The module needs a newer Node than Sluice does. */
 async function findForNode(): Promise<Available<Invocation>> {
-  const { value: node, reason } = await findRuntime('node');
-  if (node === undefined) return absent(reason);
   const sources = join(clientsDirectory, 'testcontainers-node');
   const hash = createHash('sha256');
   for (const file of ['package-lock.json', 'start.js']) hash.update(readFileSync(join(sources, file)));
@@ -42,7 +38,7 @@ async function findForNode(): Promise<Available<Invocation>> {
     const install = ['ci', '--ignore-scripts', '--no-audit', '--no-fund'];
     return runSuccessfully('npm', install, { workingDirectory, timeoutMs: INSTALL_TIMEOUT_MS });
   });
-  return { value: { command: node, parameters: [join(directory, 'start.js')] } };
+  return { value: { command: process.execPath, parameters: [join(directory, 'start.js')] } };
 }
 
 async function findForJava(): Promise<Available<Invocation>> {

@@ -9,11 +9,12 @@
     <dependency>
       <groupId>com.rabbitmq</groupId>
       <artifactId>amqp-client</artifactId>
-      <version>5.16.0</version>
+      <version>5.39.0</version>
     </dependency>
     <dependency>
       <groupId>org.apache.activemq</groupId>
       <artifactId>activemq-client</artifactId>
+      <!-- The version of the broker in Debian. -->
       <version>5.17.2</version>
     </dependency>
     <dependency>

@@ -1,6 +1,6 @@
 /**
  * Confluent's JavaScript client and @platformatic/kafka 2, installed into the cache on first use. Both run on a pinned
- * Node version, because @platformatic/kafka needs a recent one and Confluent's addon is compiled against it.
+ * Node version, whose package has the headers that Confluent's addon is compiled against.
  */
 import { createHash } from 'node:crypto';
 import { copyFileSync, readFileSync } from 'node:fs';

@@ -6,7 +6,7 @@ import { runSuccessfully } from './program.ts';
 import { type Available, absent, buildOnce } from './toolchain.ts';
 
 export const RUNTIME_VERSIONS = {
-  node: '24.24.0',
+  node: '26.15.1',
   bun: '1.5.0',
   deno: '2.9.10',
   pnpm: '12.31.0',
