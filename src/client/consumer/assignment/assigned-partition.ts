@@ -93,6 +93,7 @@ export class AssignedPartition implements TopicPartition {
   /** Starts or continues at this position. */
   startAt(position: ReadPosition): void {
     position.paused = this.#paused;
+    position.needsRangeCheck = position.next > position.before;
     this.progress.startAt(position);
   }
 

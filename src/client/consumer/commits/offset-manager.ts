@@ -450,7 +450,7 @@ export class OffsetManager {
 
   /**
    * The committed offsets, or those of the reset policy where none is committed. Rejects with NO_COMMITTED_OFFSET if
-   * the policy is 'none'.
+   * the policy is 'none'. A partition that a seek has positioned needs no reset.
    */
   async findStartOffsets(partitions: readonly TopicPartition[], lookup: Lookup): Promise<StartOffset[]> {
     const found = this.#link === undefined ? [] : await this.committed(partitions, lookup);
@@ -458,8 +458,13 @@ export class OffsetManager {
       const { offset: committed, leaderEpoch } = found[index] ?? { offset: -1, leaderEpoch: -1 };
       return { ...each, committed, leaderEpoch };
     });
-    const missing = known.filter(({ committed }) => committed < 0);
+    const missing: typeof known = [];
     const resets = new Map<string, Pick<StartOffset, 'offset' | 'leaderEpoch'>>();
+    for (const each of known.filter(({ committed }) => committed < 0)) {
+      const sought = this.#assigned.get(each)?.position;
+      if (sought === undefined) missing.push(each);
+      else resets.set(partitionName(each.topic, each.partition), { offset: sought.next, leaderEpoch: sought.epoch });
+    }
     const { offsetReset, fetch } = this.#options;
     if (missing.length > 0 && offsetReset === 'none') throw noCommittedOffset(missing[0]!);
     if (missing.length > 0 && offsetReset !== 'none') {

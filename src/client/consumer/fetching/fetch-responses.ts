@@ -51,6 +51,7 @@ export class FetchResponses {
       const { contact, topic, partition } = each.position;
       if (fetched === undefined || fetched.errorCode === ErrorCode.NONE) contact.onSuccess();
       else contact.onFailure(brokerError(fetched.errorCode, partitionName(topic, partition)));
+      if (isOffsetAccepted(response, fetched)) each.position.needsRangeCheck = false;
       if (fetched === undefined || each.position.isDropped) continue;
       if (fetched.errorCode === ErrorCode.NONE) this.#onRecords(each, fetched);
       else this.#onPartitionError(broker, each, fetched, response);
@@ -158,4 +159,13 @@ export class FetchResponses {
     } else if (this.#retries(partitionError(position, errorCode))) this.#recovery.retryLater(position, true);
     else this.#recovery.failPartition(position, partitionError(position, errorCode));
   }
+}
+
+/**
+ * A fetch session leaves out a partition without news, but a throttled response leaves out errors too. A leader that names another
+ * replica has not looked at its log.
+ */
+function isOffsetAccepted({ throttleTimeMs }: FetchResponse, fetched: PartitionResponse | undefined): boolean {
+  if (fetched === undefined) return throttleTimeMs === 0;
+  return fetched.errorCode === ErrorCode.NONE && fetched.preferredReadReplica < 0;
 }

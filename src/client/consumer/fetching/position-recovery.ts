@@ -184,6 +184,7 @@ export class PositionRecovery {
       this.#context.onReset(`${name}: offset ${position.next} ${why}; reading continues at offset ${to.offset}`);
     }
     position.next = to.offset;
+    position.needsRangeCheck = false;
     position.epoch = to.epoch;
     this.#context.buffer.append(position, [{ kind: 'reset', position, to }]);
     this.#context.wakeUp();

@@ -3,7 +3,7 @@ import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { Contact } from '../../base/contact.ts';
 import type { TopicInfo } from '../../cluster/metadata-cache.ts';
 
-/** How far a partition has been fetched. Only the fetcher changes it, except for `before`, `paused`, `isHeld` and `deletedTopicId`. */
+/** How far a partition has been fetched. Only the fetcher changes it, except for `before`, `needsRangeCheck`, `paused`, `isHeld` and `deletedTopicId`. */
 export interface ReadPosition extends TopicPartition {
   /** Offset of the next fetch. */
   next: Offset;
@@ -22,6 +22,11 @@ export interface ReadPosition extends TopicPartition {
   hasPendingFailure: boolean;
   /** Fetching ends before this offset; Infinity without an end. */
   before: Offset;
+  /**
+   * A consumer's position is past `before`, and only a fetch can tell whether it is also beyond the log: `before` may be the
+   * last stable offset, and the log may have grown since.
+   */
+  needsRangeCheck: boolean;
   /** Successive responses without records, although some are expected. */
   emptyResponses: number;
   /** When the broker was first found to be waiting for its object store. Undefined if it is not waiting. */
@@ -78,6 +83,7 @@ export function readPosition(
     validatedEpoch: -1,
     hasPendingFailure: false,
     before,
+    needsRangeCheck: false,
     emptyResponses: 0,
     tierWaitSinceMs: undefined,
     staleDenials: 0,
@@ -108,7 +114,7 @@ export function isAwaitingResponse({ request }: ReadPosition): boolean {
 }
 
 export function isFinished(position: ReadPosition): boolean {
-  return position.next >= position.before;
+  return position.next >= position.before && !position.needsRangeCheck;
 }
 
 /** Whether the topic was deleted and created again after this position was found. */
