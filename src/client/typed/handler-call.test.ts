@@ -481,6 +481,71 @@ test('a filter survives more than 100 records in a row that fail before their tr
   assert.deepEqual(result(), ['ab', 'x'.repeat(110), 113]);
 });
 
+describe('a filter whose lookups fail between its transactions', () => {
+  const QUICK = { retryBackoffMs: 1, retryBackoffMaxMs: 1 };
+  const TRANSIENT = { ...QUICK, classifyError: () => 'transient' };
+  const STALLED = {
+    code: 'TRANSACTION_ABORTED',
+    message: /makes no progress.*delivered 10 times.*no price/,
+    remedy: /Filter inside the transaction/,
+  };
+
+  /** Fails every other call for a record that `isFlaky` selects, so that each retry succeeds. */
+  function flakyLookup(isFlaky: (record) => boolean) {
+    let hasFailed = false;
+    return (record) => {
+      hasFailed = !hasFailed && isFlaky(record);
+      if (hasFailed) fail();
+    };
+  }
+
+  for (const [when, wrap] of [
+    ['propagates', (work) => work],
+    ['is caught', (work) => work.catch(() => undefined)],
+    ['is replaced', (work) => work.catch(fail)],
+  ]) {
+    test(`ends the loop and skips nothing, if the abort ${when}`, async (context) => {
+      const { invoice, run, result } = setUp(context, [`a${'-'.repeat(99)}b`]);
+      let calls = 0;
+      const filter = (record) => record.value === '-' || wrap(invoice(record));
+      await assert.rejects(
+        run((record) => (++calls % 47 === 0 ? fail() : filter(record)), { ...QUICK, ...DEAD_LETTERS }),
+        STALLED,
+      );
+      assert.deepEqual(result(), ['a', '', 1]);
+      await run(filter);
+      assert.deepEqual(result(), ['ab', '', 101]);
+    });
+  }
+
+  for (const concurrency of [1, 2]) {
+    test(`ends the loop if the same two records keep failing, with a concurrency of ${concurrency}`, async (context) => {
+      const { invoice, run } = setUp(context, ['-??a', '']);
+      const lookUp = flakyLookup(({ value }) => value === '?');
+      const handler = (record) => lookUp(record) ?? (record.value === 'a' && invoice(record));
+      await assert.rejects(run(handler, { ...TRANSIENT, concurrency }), STALLED);
+    });
+  }
+
+  for (const flaky of ['?', 'a']) {
+    test(`keeps retrying the transient errors of the single record ${flaky}`, async (context) => {
+      const { invoice, run, result } = setUp(context, ['-?-a']);
+      let failures = 0;
+      const lookUp = flakyLookup(({ value }) => value === flaky && failures++ < 30);
+      await run((record) => lookUp(record) ?? (record.value === 'a' && invoice(record)), TRANSIENT);
+      assert.deepEqual([failures, ...result()], [31, 'a', '', 4]);
+    });
+  }
+
+  test('continues if a transaction commits between the redeliveries', async (context) => {
+    const { invoice, run, result } = setUp(context, ['-?a'.repeat(30)]);
+    const failed = new Set();
+    const lookUp = flakyLookup(({ value, offset }) => value === '?' && !failed.has(offset) && !!failed.add(offset));
+    await run((record) => lookUp(record) ?? (record.value === 'a' && invoice(record)), QUICK);
+    assert.deepEqual(result(), ['a'.repeat(30), '', 90]);
+  });
+});
+
 test("with concurrency, a failure redelivers no other partition's records", async (context) => {
   const { world, invoice, run, result } = setUp(context, ['-a', '+b']);
   const [seen, work] = [[], onceAt('a')];

@@ -131,8 +131,9 @@ export class HandlerCall implements CallingHandler, TransactionalConsumer {
 
   /** Call if no retry follows. The aborted transaction may have held the output of earlier records too. */
   rewindIfAborted(): void {
-    if (this.#offsets === 'aborted')
-      this.#input.rewind(this.record, { keepsManualCommits: this.#droppedBy === 'anotherCall' });
+    if (this.#offsets !== 'aborted') return;
+    if (this.#droppedBy === 'anotherCall') this.#input.rewindAfterOtherFailure(this.record);
+    else this.#input.rewind(this.record);
   }
 
   /** Call before `consumer.commit`. */

@@ -1,5 +1,6 @@
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { Offset } from '../../../common/base/units.ts';
+import { describeError } from '../../base/describe-error.ts';
 import type { OffsetToCommit } from '../../cluster/committed-offsets.ts';
 import type { ConsumedOffsets } from '../../cluster/transactional-consumer.ts';
 import type { AssignedPartition } from '../assignment/assigned-partition.ts';
@@ -10,7 +11,7 @@ import { StartCommits } from '../commits/start-commits.ts';
 import type { RecordDelivery } from '../delivery/record-delivery.ts';
 import type { ReadPosition } from '../fetching/read-position.ts';
 import type { HandledRecord } from './handled-records.ts';
-import { MAX_DEAD_LETTERS, MAX_DELIVERIES_WITH_DEAD_LETTERS, Redelivery } from './redelivery.ts';
+import { MAX_DEAD_LETTERS, MAX_DELIVERIES_WITH_DEAD_LETTERS, MAX_FUTILE_DELIVERIES, Redelivery } from './redelivery.ts';
 import { UnsafeTransactionError, type Violation, violationError } from './unsafe-transaction-error.ts';
 
 export interface HandlerInputParts {
@@ -77,7 +78,10 @@ export class HandlerInput {
 
   /** Ends the loop, even if the application catches the returned error. */
   reject(violation: Violation): SluiceError {
-    const error = violationError(violation);
+    return this.#endLoop(violationError(violation));
+  }
+
+  #endLoop(error: SluiceError): SluiceError {
     if (this.#loop === undefined) return error;
     for (const each of this.#parts.assigned.all) this.#dropped.set(each, each.progress.delivered);
     this.#loop.violation ??= error;
@@ -152,11 +156,27 @@ export class HandlerInput {
   }
 
   /** Delivers the handler's records again, from the end of its last transaction. */
-  rewind(record: HandledRecord, { keepsManualCommits = false } = {}): void {
-    for (const each of this.#partitionsOf(record)) {
-      const keptUpTo = each === record.window.assigned ? record.offset : Infinity;
-      this.#rewind(each, keepsManualCommits ? keptUpTo : -1);
+  rewind(record: HandledRecord): void {
+    for (const each of this.#partitionsOf(record)) this.#rewind(each, -1);
+  }
+
+  /** Like `rewind`, for a transaction that has aborted only because another call failed. Ends the loop if that keeps happening. */
+  rewindAfterOtherFailure(record: HandledRecord): void {
+    const partitions = this.#partitionsOf(record);
+    for (const each of partitions.filter((one) => this.#isDropped(one))) {
+      const { checkpoint, committed, position } = each.progress;
+      const redelivery = position && this.#redeliveries.get(position);
+      if (redelivery?.addFutileDelivery(Math.max(checkpoint, committed)) === false)
+        this.#endLoop(endlessRedelivery(record, redelivery.lastRetriedError));
     }
+    for (const each of partitions) this.#rewind(each, each === record.window.assigned ? record.offset : Infinity);
+  }
+
+  /** Call after `drop`, if the record is retried without a redelivery. */
+  onRetry(record: HandledRecord, error: unknown): void {
+    for (const each of this.#partitionsOf(record))
+      if (each.position !== undefined && this.#isDropped(each))
+        this.#redeliveryAt(each.position).onRetry(record.delivered, error);
   }
 
   #rewindIfDropped(): boolean {
@@ -179,7 +199,11 @@ export class HandlerInput {
     if (redelivery && assigned.position) this.#redeliveries.set(assigned.position, redelivery);
   }
 
-  redeliveryOf({ window: { position } }: HandledRecord): Redelivery {
+  redeliveryOf({ window }: HandledRecord): Redelivery {
+    return this.#redeliveryAt(window.position);
+  }
+
+  #redeliveryAt(position: ReadPosition): Redelivery {
     if (!this.#redeliveries.has(position)) this.#redeliveries.set(position, new Redelivery());
     return this.#redeliveries.get(position)!;
   }
@@ -300,6 +324,13 @@ function endlessDeadLetters({ name }: HandledRecord, cause: unknown): SluiceErro
   const message = `${MAX_DELIVERIES_WITH_DEAD_LETTERS} transactions in a row ended in a dead letter, or ${MAX_DEAD_LETTERS} dead letters are uncommitted, the last at ${name}. Earlier calls of the handler are uncommitted too, and their records may be the cause`;
   const remedy =
     'Commit every call in its own transaction, even if it has no output, and use runBatches instead of buffering records.';
+  return new UnsafeTransactionError('TRANSACTION_ABORTED', message, { cause, remedy });
+}
+
+function endlessRedelivery({ name }: HandledRecord, cause: unknown): SluiceError {
+  const message = `the handler makes no progress: the records before ${name} were delivered ${MAX_FUTILE_DELIVERIES} times in a row, because it returns without a transaction for some of them, and every failure of a call redelivers those. The last failure was: ${describeError(cause)}`;
+  const remedy =
+    'Filter inside the transaction, so that every call commits its offsets: await producer.transaction(async (transaction) => { if (isWanted) await transaction.send(output); await transaction.commitOffsets(consumer); }). To put many records into one transaction, use runBatches.';
   return new UnsafeTransactionError('TRANSACTION_ABORTED', message, { cause, remedy });
 }
 

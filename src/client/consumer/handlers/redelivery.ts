@@ -6,9 +6,15 @@ import type { Failures } from './handler-state.ts';
 /** A poison record in a handler's buffer fails every later flush, which would dead-letter the rest of the topic. */
 export const MAX_DELIVERIES_WITH_DEAD_LETTERS = 100;
 export const MAX_DEAD_LETTERS = 10_000;
+/** A handler that fails somewhere between any two of its transactions would never commit. */
+export const MAX_FUTILE_DELIVERIES = 10;
 const MAX_FAILED_RECORDS = 1000;
 /** Only a transaction removes boundaries, and some handlers have none. */
 const MAX_BOUNDARIES = 50_000;
+
+interface RetriedCall extends Pick<InProgress, 'assigned' | 'first' | 'next'> {
+  readonly error: unknown;
+}
 
 /** The progress that a handler loop keeps when it rewinds a partition: splits, retry counts, and which records to skip. */
 export class Redelivery {
@@ -21,6 +27,15 @@ export class Redelivery {
   /** How many deliveries have added a dead letter since the partition's last committed transaction. */
   #deliveriesWithDeadLetters = 0;
   #hasNewDeadLetter = false;
+  #lastRetried: RetriedCall | undefined;
+  /** Whether this delivery has retried other records than the retry before. */
+  #hasRetriedAnother = false;
+  /** The futile deliveries that began at the offset `from`. */
+  #futile = { from: -1, count: 0 };
+
+  get lastRetriedError(): unknown {
+    return this.#lastRetried?.error;
+  }
 
   /** False once the partition has passed every failure. Restoring splits decodes a batch again, so later batches skip it. */
   hasBoundaryAfter(offset: Offset): boolean {
@@ -61,7 +76,27 @@ export class Redelivery {
     return undefined;
   }
 
+  /** A call is retried in place, after its failure has dropped the earlier records of this partition. */
+  onRetry({ assigned, first, next }: InProgress, error: unknown): void {
+    const last = this.#lastRetried;
+    this.#hasRetriedAnother ||= last?.assigned !== assigned || next <= last.first || first >= last.next;
+    this.#lastRetried = { assigned, first, next, error };
+  }
+
+  /**
+   * Counts a delivery that ends because a transaction covers dropped records, and returns false at the limit. One record that
+   * keeps failing has its own retries, and a dead letter is progress, so neither counts.
+   */
+  addFutileDelivery(from: Offset): boolean {
+    if (this.#futile.from !== from) this.#futile = { from, count: 0 };
+    if (!this.#hasRetriedAnother || this.#hasNewDeadLetter) return true;
+    if (++this.#futile.count < MAX_FUTILE_DELIVERIES) return true;
+    this.#futile.count = 0;
+    return false;
+  }
+
   onRewind(): void {
+    this.#hasRetriedAnother = false;
     this.#hasNewDeadLetter = false;
   }
 

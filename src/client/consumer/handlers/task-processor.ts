@@ -141,6 +141,7 @@ export class TaskProcessor<Input> {
         redelivery.keepFailures(handled.offset, handled.state.failures);
       const needsRedelivery = call.hasFailedTransaction && handlerInput.coversEarlierCalls(handled);
       if (needsRedelivery && action !== 'stop' && action !== 'giveUp') return this.#redeliver(task, action, error);
+      if (action === 'retry' || action === 'wait') handlerInput.onRetry(handled, error);
     }
     switch (action) {
       case 'retry':
