@@ -192,6 +192,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   async #loadInitialPartitions(subscription: Subscription, next: () => void): Promise<void> {
     try {
       await this.#initial.load(subscription, this.#stop.signal);
+      await this.#initial.detectAddedPartitions(this.#link!, this.#options.topicsThatMayHaveGrown, this.#stop.signal);
       this.#groupStart?.onSubscribed();
       next();
     } catch (error) {

@@ -111,6 +111,8 @@ export interface ObservedConsumerOptions extends ConsumerOptions {
   /** For `batches` only. */
   readonly joinsBatches?: boolean;
   readonly topicsFromBeginning?: Pick<ReadonlySet<string>, 'has'>;
+  /** Topics that start at `latest`, except in partitions that were added while the group was down. */
+  readonly topicsThatMayHaveGrown?: readonly string[];
   /** Start offsets by partition name. They override `offsetReset` if no offset is committed. */
   readonly startOffsets?: ReadonlyMap<string, Offset>;
   /** Replaces the process warning about a position that has moved because it is not in the log. */
@@ -133,6 +135,7 @@ export interface ResolvedConsumerOptions {
   readonly maxPollIntervalMs: number;
   readonly offsetReset: OffsetReset;
   readonly startOffsets: ReadonlyMap<string, Offset> | undefined;
+  readonly topicsThatMayHaveGrown: readonly string[];
   readonly until: 'end' | 'forever';
   readonly createTopics: boolean;
   /** False if the options suggest a group that is missing by mistake. */
@@ -175,6 +178,7 @@ export function resolveConsumerOptions(
     onCutShort,
     startOffsets,
     topicsFromBeginning,
+    topicsThatMayHaveGrown = [],
     rebalanceTimeoutMs,
     ...ofProgram
   } = options;
@@ -237,6 +241,7 @@ export function resolveConsumerOptions(
     maxPollIntervalMs,
     offsetReset: reset,
     startOffsets,
+    topicsThatMayHaveGrown,
     until,
     createTopics: options.createTopics ?? false,
     maySubscribe: groupId !== undefined || !('groupId' in options || options.groupInstanceId !== undefined),

@@ -49,6 +49,7 @@ import type {
   TopicPartitions,
 } from './kafkajs-types.ts';
 import type { LazyCluster } from './lazy-cluster.ts';
+import { isOn } from './loose-values.ts';
 import {
   type ConsumerHooks,
   consumerOptions,
@@ -277,7 +278,7 @@ export class KafkaJSConsumer {
       return signal.aborted ? undefined : this.#crashed(toKafkaJSError(error), false);
     }
     if (signal.aborted || this.#consumer !== undefined) return;
-    const consumer = this.#makeConsumer();
+    const consumer = this.#makeConsumer(isOn(config.autoCommit));
     this.#consumer = consumer;
     const { groupId } = this.#config;
     const retry = resolveRetry(this.#config.retry);
@@ -328,7 +329,8 @@ export class KafkaJSConsumer {
     }
   }
 
-  #makeConsumer(): ConsumerCore {
+  #makeConsumer(autoCommit: boolean): ConsumerCore {
+    const topics = [...this.#topics.keys()];
     const config = this.#config;
     const { maxPollIntervalMs } = this.#options;
     const hooks: ConsumerHooks = {
@@ -338,7 +340,8 @@ export class KafkaJSConsumer {
         onJoined: (joined) => this.#onJoined(joined),
         onHeartbeat: () => this.#onHeartbeat(),
       },
-      topicsFromBeginning: new Set([...this.#topics.keys()].filter((topic) => this.#topics.get(topic))),
+      topicsFromBeginning: new Set(topics.filter((topic) => this.#topics.get(topic))),
+      topicsThatMayHaveGrown: autoCommit ? topics.filter((topic) => !this.#topics.get(topic)) : [],
       startOffsets: this.#startOffsets,
       onAssigned: (partitions) => this.#onAssigned(partitions),
       onRevoked: () => this.#onRevoked(),
@@ -376,16 +379,20 @@ export class KafkaJSConsumer {
 
   #onHeartbeat(): void {
     this.#runner?.heartbeats.share();
-    // After an outage another member may get these partitions, and it would not know where they started.
-    if (this.#sharesTopics()) void this.#committer?.commitStarts();
+    this.#commitStarts();
     this.#instrumentation.emit('consumer.heartbeat', this.#member);
   }
 
-  #sharesTopics(): boolean {
-    if (this.#joined === undefined || this.#runner?.isRunning !== true) return false;
+  /**
+   * After an outage another member may get these partitions, and it would not know where they started. And if only a topic's first
+   * partitions had offsets, the next consumer would take the others for new ones and replay them.
+   */
+  #commitStarts(): void {
+    if (this.#joined === undefined || this.#runner?.isRunning !== true) return;
     const { topics, partitions } = this.#joined;
     const counts = topics.map((topic) => this.#lazyCluster.current.lastKnownTopic(topic)?.partitions.length ?? 0);
-    return partitions.length < counts.reduce((sum, count) => sum + count, 0);
+    const sharesTopics = partitions.length < counts.reduce((sum, count) => sum + count, 0);
+    if (sharesTopics || counts.some((count) => count > 1)) void this.#committer?.commitStarts();
   }
 
   /** Leaves out topics that the consumer does not subscribe to, which a leader of another version may assign. */
@@ -434,6 +441,7 @@ export class KafkaJSConsumer {
       if (seek !== undefined) this.#seek(seek);
     }
     this.#applyPauses();
+    void this.#consumer?.whenPositioned().then(() => this.#commitStarts());
     const { leaderId = '', assignor: groupProtocol = '', durationMs = 0 } = this.#joined ?? {};
     const { groupId } = this.#config;
     const memberId = this.#memberId;

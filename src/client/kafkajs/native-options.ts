@@ -110,6 +110,7 @@ export type ConsumerHooks = Exhaustive<
     | 'onOverdue'
     | 'onReset'
     | 'topicsFromBeginning'
+    | 'topicsThatMayHaveGrown'
     | 'startOffsets'
   >
 >;

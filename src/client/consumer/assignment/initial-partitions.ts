@@ -11,8 +11,10 @@ import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { aborted, brokerError } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
+import type { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import type { MetadataResponse } from '../../cluster/metadata-cache.ts';
 import { isFinal } from '../../cluster/retry-policy.ts';
+import { fetchCommitted } from '../commits/commit-requests.ts';
 import { publish } from '../consumer-events.ts';
 import type { Subscription } from '../group/membership.ts';
 import { includesTopic, topicNames, whyNoMatch } from '../group/subscribed-topics.ts';
@@ -54,7 +56,7 @@ export class InitialPartitions {
     const names =
       subscription.kind === 'topics' ? subscription.topics.filter((name) => !this.#topics.has(name)) : undefined;
     if (names === undefined ? this.#hasLoadedAll : names.length === 0) return;
-    const response = await this.#requestMetadata(names, signal);
+    const response = await this.#retry(signal, () => this.#cluster.fetchMetadata(names));
     this.#hasLoadedAll ||= names === undefined;
     const missing: string[] = [];
     for (const topic of response.topics) {
@@ -75,6 +77,27 @@ export class InitialPartitions {
     });
   }
 
+  /**
+   * Counts partitions as newer if they were added while the group was down, which shows in offsets for exactly the partitions before
+   * them. Call after `load` and before joining: afterwards, a new group looks the same while its members commit their start offsets.
+   */
+  async detectAddedPartitions(link: CoordinatorLink, topics: readonly string[], signal: AbortSignal): Promise<void> {
+    const partitions = topics.flatMap((topic) => {
+      const length = this.#topics.get(topic)?.partitions ?? 0;
+      return length > 1 && length < Infinity ? Array.from({ length }, (_, partition) => ({ topic, partition })) : [];
+    });
+    if (partitions.length === 0) return;
+    // A crashed member's open transaction must not delay the join.
+    const found = await this.#retry(signal, () =>
+      fetchCommitted(link, undefined, partitions, { requireStable: false }),
+    );
+    const committed = found.filter(({ offset }) => offset >= 0);
+    for (const [topic, offsets] of Map.groupBy(committed, (each) => each.topic)) {
+      if (offsets.every(({ partition }) => partition < offsets.length))
+        this.#topics.set(topic, { id: this.#topics.get(topic)!.id, partitions: offsets.length });
+    }
+  }
+
   /** The topics of a loaded subscription that did not exist when the consumer first saw them. */
   missingOf(subscription: Subscription): string[] {
     if (subscription.kind !== 'topics') return [];
@@ -90,7 +113,7 @@ export class InitialPartitions {
     return partition >= first.partitions || (first.id !== ZERO_UUID && id !== ZERO_UUID && id !== first.id);
   }
 
-  #requestMetadata(names: readonly string[] | undefined, signal: AbortSignal): Promise<MetadataResponse> {
+  #retry<T>(signal: AbortSignal, request: () => Promise<T>): Promise<T> {
     const { loopBackoff: backoff, dependencies } = this.#cluster;
     const rules = {
       ...dependencies,
@@ -99,7 +122,7 @@ export class InitialPartitions {
       signals: [signal],
       abortError: aborted,
     };
-    return retry(rules, () => this.#cluster.retrying({ signal, backoff }, () => this.#cluster.fetchMetadata(names)));
+    return retry(rules, () => this.#cluster.retrying({ signal, backoff }, request));
   }
 
   async #onMissingTopics(topics: readonly string[], signal: AbortSignal): Promise<void> {

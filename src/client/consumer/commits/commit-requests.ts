@@ -45,13 +45,14 @@ export async function commitOffsets(
 }
 
 /**
- * Returns the committed offsets in the order of the partitions. Waits for open transactions that commit offsets.
+ * Returns the committed offsets in the order of the partitions. With `requireStable`, waits for open transactions that commit offsets.
  * Rejects with the first error. `member` is needed with the protocol of KIP-848 only.
  */
 export async function fetchCommitted(
   link: CoordinatorLink,
   member: MemberIdentity | undefined,
   partitions: readonly TopicPartition[],
+  { requireStable = true } = {},
 ): Promise<CommittedOffset[]> {
   const { key: groupId } = link;
   const topics = indexesByTopic(partitions).map((topic) => ({ ...topic, topicId: ZERO_UUID }));
@@ -61,12 +62,13 @@ export async function fetchCommitted(
     offsetFetch,
     (connection) =>
       connection.versions.choose(offsetFetch, offsetFetch.before.topicIds) >= offsetFetch.since.groupList
-        ? { groupId: '', topics: [], groups: [{ groupId, ...identity, topics }], requireStable: true }
+        ? { groupId: '', topics: [], groups: [{ groupId, ...identity, topics }], requireStable }
         : {
             groupId,
             topics,
             groups: [],
             requireStable:
+              requireStable &&
               connection.versions.choose(offsetFetch, offsetFetch.before.topicIds) >= offsetFetch.since.requireStable,
           },
     { atMostVersion: offsetFetch.before.topicIds },
