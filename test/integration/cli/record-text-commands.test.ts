@@ -1,8 +1,19 @@
 /** `produce` and `consume` neither destroy nor misread data silently, and handle text in any script. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  linkSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startCluster, type TestCluster } from '../../../src/testing/test-cluster.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
@@ -27,6 +38,7 @@ const read = (topic: string) => sluice.output(['consume', topic, '--offset', ':e
 
 describe('consume --output', () => {
   const path = join(home, 'out');
+  const temporaryFiles = () => readdirSync(home).filter((name) => name.endsWith('.tmp'));
 
   it('leaves an existing file unchanged if the command fails or finds no topic', async () => {
     writeFileSync(path, 'precious');
@@ -56,6 +68,58 @@ describe('consume --output', () => {
       await sluice.output(['consume', ...line.split(' '), '-e', '-O', path]);
       assert.equal(readFileSync(path, 'utf8'), content, line);
     }
+  });
+
+  it('keeps the last export if a bounded read fails after some records, unless it commits them', async () => {
+    await cluster.produce('blocked', [{ value: 'before' }]);
+    const [opened, finished] = [Promise.withResolvers(), Promise.withResolvers()];
+    const producer = cluster.client().producer({ transactionalId: 'blocked' });
+    const transaction = producer.transaction(async (each) => {
+      opened.resolve(await each.send({ topic: 'blocked', value: 'open' }));
+      await finished.promise;
+    });
+    await opened.promise;
+    const reads = [
+      ['-o start -e', 'precious'],
+      ['-o :end', 'precious'],
+      ['-e --group looks --no-commit', 'precious'],
+      ['-e --group commits', 'before\n'],
+    ].map(async ([line, content], index) => {
+      writeFileSync(`${path}${index}`, 'precious');
+      const { stderr } = await sluice.run(['consume', 'blocked', ...line.split(' '), '-O', `${path}${index}`]);
+      assert.match(stderr, /the open transaction blocked/);
+      assert.equal(/is unchanged/.test(stderr), content === 'precious', line);
+      assert.equal(readFileSync(`${path}${index}`, 'utf8'), content, line);
+    });
+    await Promise.all(reads).finally(finished.resolve);
+    await transaction;
+    assert.deepEqual(temporaryFiles(), []);
+  });
+
+  it('keeps the last export and fails if a signal stops the read before its end', async (context) => {
+    await cluster.produce('slow', [{ value: 'a' }]);
+    writeFileSync(path, 'precious');
+    const fault = cluster.addFault({ requests: 'Fetch', topic: 'slow', error: 'NOT_LEADER_OR_FOLLOWER' });
+    const reading = sluice.begin(['consume', 'slow', '-o', 'start', '-e', '-O', path]);
+    while (fault.hits === 0) await sleep(20, undefined, { signal: context.signal });
+    reading.signal('SIGTERM');
+    const { code, stderr } = await reading.ended;
+    assert.match(stderr, /is unchanged, because the read is incomplete/);
+    assert.notEqual(code, 0);
+    assert.equal(readFileSync(path, 'utf8'), 'precious');
+  });
+
+  it('keeps the permissions and the links of the file that it replaces', async () => {
+    for (const link of [symlinkSync, linkSync]) {
+      const other = join(home, link.name);
+      writeFileSync(path, 'earlier '.repeat(100));
+      chmodSync(path, 0o640);
+      link(path, other);
+      await sluice.output(['consume', 'orders', '-o', ':end', '-O', other]);
+      assert.deepEqual([readFileSync(path, 'utf8'), statSync(path).mode & 0o777], [`${ORDER}\n`, 0o640]);
+      rmSync(other);
+    }
+    assert.deepEqual(temporaryFiles(), []);
   });
 
   it('commits nothing if the file cannot be written', async () => {

@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 import { SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
 import { STANDARD_STREAM } from './byte-source.ts';
 import { fileProblem } from './file-problem.ts';
+import { FileReplacement } from './file-replacement.ts';
 
 const STDOUT = 1;
 
@@ -13,6 +14,8 @@ export interface ByteSink {
   write(bytes: Uint8Array): Promise<void>;
   /** Resolves when everything is written; standard output stays open. */
   close(): Promise<void>;
+  /** Set if the bytes replace a file only at `close`. Removes those that have not replaced it. */
+  readonly discard?: () => Promise<void>;
 }
 
 /** The reader of standard output has closed it, as `| head` does. */
@@ -25,8 +28,10 @@ export class OutputClosedError extends SluiceError {
 /**
  * Writes to the file at `path`; `-` stands for standard output. The file is created or truncated by the first `write` or by
  * `close`, so a command that fails before it has output leaves the file as it was. Throws OUTPUT_FAILED if it is not writable.
+ *
+ * With `replacesAtClose`, an existing regular file stays as it is until `close`.
  */
-export function createByteSink(path: string): ByteSink {
+export function createByteSink(path: string, { replacesAtClose = false } = {}): ByteSink {
   if (path === STANDARD_STREAM) return { write: writeToStandardOutput, close: async () => undefined };
   const failure = (cause: unknown): SluiceError =>
     new SluiceError('OUTPUT_FAILED', `cannot write ${path}: ${fileProblem(cause)}`, { cause });
@@ -35,17 +40,24 @@ export function createByteSink(path: string): ByteSink {
   } catch (error) {
     throw failure(error);
   }
+  const isReplaced = replacesAtClose && statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+  let replacement: FileReplacement | undefined;
+  const openFile = async (): Promise<FileHandle> => {
+    if (isReplaced) replacement = await FileReplacement.open(path);
+    return replacement?.handle ?? open(path, 'w');
+  };
   let file: Promise<FileHandle> | undefined;
   /** Writes run in order, and after a failure all later ones reject too. */
   let written: Promise<void> = Promise.resolve();
   const enqueue = (step: (handle: FileHandle) => Promise<void>): Promise<void> => {
-    file ??= open(path, 'w');
+    file ??= openFile();
     written = Promise.all([file, written]).then(([handle]) => step(handle));
     return written.catch((error: unknown) => Promise.reject(failure(error)));
   };
   return {
     write: (bytes) => enqueue((handle) => handle.writeFile(bytes)),
-    close: () => enqueue((handle) => handle.close()),
+    close: () => enqueue((handle) => replacement?.commit() ?? handle.close()),
+    ...(isReplaced && { discard: () => Promise.allSettled([written]).then(() => replacement?.close()) }),
   };
 }
 

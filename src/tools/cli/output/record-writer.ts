@@ -19,6 +19,8 @@ const BLOCKED_AFTER_MS = 300_000;
 export interface RecordWriterOptions {
   /** Whether the caller commits what is written. */
   readonly commits?: boolean;
+  /** Whether an existing file keeps its content until `close`. */
+  readonly replacesAtClose?: boolean;
   /** Called when one write has been waiting for five minutes. */
   readonly onBlocked?: ((blockedMs: number) => void) | undefined;
 }
@@ -36,9 +38,9 @@ export class RecordWriter {
   #flushed: Promise<void> = Promise.resolve();
 
   /** The path `-` is standard output. Throws OUTPUT_FAILED. */
-  constructor(path: string, { commits = false, onBlocked }: RecordWriterOptions = {}) {
+  constructor(path: string, { commits = false, replacesAtClose, onBlocked }: RecordWriterOptions = {}) {
     this.#onBlocked = onBlocked;
-    this.#sink = createByteSink(path);
+    this.#sink = createByteSink(path, { replacesAtClose });
     this.#startsSmall = commits && hasReader(path);
     if (path === STANDARD_STREAM) leaveOutputErrorsToWriter();
   }
@@ -100,6 +102,18 @@ export class RecordWriter {
   async close(): Promise<void> {
     await this.flush();
     await this.#sink.close();
+  }
+
+  /** Whether the output is an existing file that only `close` changes. */
+  get replacesAtClose(): boolean {
+    return this.#sink.discard !== undefined;
+  }
+
+  /** Removes the records that were meant to replace a file at `close`, unless they have. */
+  async discard(): Promise<void> {
+    if (!this.replacesAtClose) return;
+    await Promise.allSettled([this.flush()]);
+    await this.#sink.discard?.();
   }
 }
 

@@ -86,6 +86,11 @@ function checkGroupOptions({ options, partitions, range }: ReadSettings): void {
   });
 }
 
+/** Whether the read stops at an offset, so that it is incomplete if it stops earlier. */
+export function hasEndOffset({ options, range, tail }: ReadSettings): boolean {
+  return options.exit || tail !== undefined || range?.until !== undefined;
+}
+
 /** Whether the output goes to a person who has not asked for raw bytes. */
 export function isForReading(options: ConsumeOptions, isTerminal: boolean): boolean {
   const { decode, format } = options;

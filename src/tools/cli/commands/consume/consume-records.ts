@@ -20,8 +20,8 @@ import { RecordPrinter } from './record-printer.ts';
 
 export async function consumeRecords(topics: readonly string[], options: ConsumeOptions): Promise<void> {
   const decoding = await openDecoding(options);
-  const printer = new RecordPrinter(options, decoding);
   const settings = readSettingsOf(options);
+  await using printer = new RecordPrinter(settings, decoding);
   const patterns = options.regex ? topics.map(wholeNamePattern) : undefined;
   if (printer.max === 0) {
     if (options.formatter === undefined) printMessage('note: --max 0 prints no records; omit --max to print all');

@@ -86,7 +86,7 @@ export function addConsumeCommand(program: Command): void {
     )
     .option(
       '-O, --output <file>',
-      'output file, which is replaced once there is a result; - writes to standard output',
+      'output file, or - for standard output; a read that ends by itself and commits no offsets replaces an existing file only on success',
       '-',
     )
     .option(

@@ -2,6 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedRecord } from '../../../../client/consumer/fetching/fetched-batch.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
 import { onAbort } from '../../../../common/base/scheduling/waiting.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { CSV_HEADER } from '../../../inspect/record-text/csv-line.ts';
@@ -14,18 +15,21 @@ import { recordFormatter } from '../../output/record-format.ts';
 import { recordUnpacker, type UnpackedRecord } from '../../output/record-unpack.ts';
 import { RecordWriter } from '../../output/record-writer.ts';
 import { onStopSignal } from '../../stop-signals.ts';
-import { type ConsumeOptions, isForReading } from './consume-options.ts';
+import { type ConsumeOptions, hasEndOffset, isForReading, type ReadSettings } from './consume-options.ts';
 import type { Decoding } from './decoding.ts';
 import { explainEmptyResult } from './empty-result.ts';
 
 /** Filters, formats, writes and counts records. */
-export class RecordPrinter {
+export class RecordPrinter implements AsyncDisposable {
   readonly max: number;
   count = 0;
   /** Why the options select no records, if that is known before reading. */
   emptyReason: string | undefined;
   #searched = 0;
   #hasExplained = false;
+  /** Whether a signal has stopped the read before its end offset. */
+  #isIncomplete = false;
+  readonly #hasEndOffset: boolean;
   /** Cleared after the first warning. */
   #ambiguousNulls: readonly ('key' | 'value')[];
   /** Waits for the first record or a successful end, so that a failed command does not replace the output file. */
@@ -39,7 +43,9 @@ export class RecordPrinter {
   readonly #decoding: Decoding | undefined;
   readonly #writer: RecordWriter;
 
-  constructor(options: ConsumeOptions, decoding: Decoding | undefined) {
+  constructor(settings: ReadSettings, decoding: Decoding | undefined) {
+    const { options } = settings;
+    this.#hasEndOffset = hasEndOffset(settings);
     this.#options = options;
     this.#showsCharacters = options.formatter === undefined && isForReading(options, process.stdout.isTTY === true);
     this.#decoding = decoding;
@@ -56,8 +62,12 @@ export class RecordPrinter {
     this.#filter = recordFilter(options);
     this.#unpack = recordUnpacker(options.unpack);
     const { group, commit } = options;
+    const commits = group !== undefined && commit;
+    const isBounded = this.#hasEndOffset || this.max < Infinity || settings.idleMs !== undefined;
     this.#writer = new RecordWriter(options.output, {
-      commits: group !== undefined && commit,
+      commits,
+      // Records whose offsets are committed are not read again, so they must reach the file even if the read fails later.
+      replacesAtClose: isBounded && !commits,
       onBlocked: group === undefined ? undefined : (blockedMs) => warnOfBlockedOutput(group, blockedMs),
     });
   }
@@ -108,7 +118,10 @@ export class RecordPrinter {
 
   /** Calls `end` on Ctrl-C, and when the output fails or is closed. */
   onInterrupted(end: () => void): Disposable {
-    const removeSignalHandlers = onStopSignal(end);
+    const removeSignalHandlers = onStopSignal(() => {
+      this.#isIncomplete = this.#hasEndOffset;
+      end();
+    });
     const detach = onAbort(this.#writer.failed, end);
     return {
       [Symbol.dispose]: () => {
@@ -122,12 +135,22 @@ export class RecordPrinter {
     return this.#writer.flush();
   }
 
+  /** Call when the read has ended without throwing. It may still have reported an error, such as an unavailable partition. */
   async close(): Promise<void> {
+    if (this.#writer.replacesAtClose && (this.#isIncomplete || process.exitCode !== undefined)) {
+      const message = `${this.#options.output} is unchanged, because the read is incomplete`;
+      if (this.#isIncomplete) throw new SluiceError('INTERRUPTED', message);
+      return printMessage(`note: ${visibleText(message)}; to keep a partial result, write to a new file`);
+    }
     if (this.#header !== undefined) await this.#writer.write(this.#header);
     await this.#writer.close();
     const unseen = this.count === 0 ? [] : (this.#report?.unseenColumns ?? []);
     if (unseen.length > 0)
       printWarning(`these columns are empty, because no record has the field: ${unseen.join(', ')}`);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#writer.discard();
   }
 }
 
