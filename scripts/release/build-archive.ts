@@ -14,6 +14,7 @@ import { projectRoot } from '../../test/harness/system/paths.ts';
 import { runSuccessfully } from '../../test/harness/system/program.ts';
 import { runAsProgram } from '../run-as-program.ts';
 import { checkMaven, installMavenModules } from './install-maven-modules.ts';
+import { bundleLibatomic } from './libatomic.ts';
 import { findNodeRuntime, type NodeRuntime } from './node-runtime.ts';
 import { writeWheel } from './write-wheel.ts';
 
@@ -53,7 +54,7 @@ async function main(): Promise<void> {
   const folder = makeTemporaryDirectory('sluice-archive');
   try {
     const root = join(folder, `sluice-${version}-${process.platform}-${process.arch}`);
-    fill(root, await findNodeRuntime(folder, values['node-license']));
+    await fill(root, await findNodeRuntime(folder, values['node-license']));
     if (values.maven) {
       console.log(`Installed ${await installMavenModules(root, version)} in the local Maven repository`);
       return;
@@ -75,7 +76,7 @@ async function writeTar(root: string, directory: string): Promise<string> {
   return archive;
 }
 
-function fill(root: string, node: NodeRuntime): void {
+async function fill(root: string, node: NodeRuntime): Promise<void> {
   const copy = (from: string, to: string): void => cpSync(from, join(root, to), { recursive: true, dereference: true });
   for (const path of CONTENTS) copy(join(projectRoot, path), path);
   for (const { path } of dependenciesOf(projectRoot)) {
@@ -85,6 +86,7 @@ function fill(root: string, node: NodeRuntime): void {
   }
   copy(node.executable, 'node/bin/node');
   copy(node.license, 'node/LICENSE');
+  await bundleLibatomic(join(root, 'node'));
   mkdirSync(join(root, 'bin'));
   writeFileSync(join(root, 'bin', 'sluice'), LAUNCHER, { mode: 0o755 });
 }

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type Zippable, zipSync } from 'fflate';
 import { projectRoot } from '../../test/harness/system/paths.ts';
 import { type ArchiveFile, filesBelow } from './archive-files.ts';
+import { LIBATOMIC } from './libatomic.ts';
 
 const PACKAGE = 'pytest_sluice';
 /** In a zip file, only entries marked as created on Unix have file modes. */
@@ -59,18 +60,18 @@ function metadataFiles(info: string, version: string, tag: string): ArchiveFile[
 
 /** The tag makes pip reject the wheel on a platform that cannot run the bundled Node. */
 function platformTag(files: readonly ArchiveFile[]): string {
-  // Node 20 and 22 need macOS 11, and later releases 13.5. A tag can only name a major version.
-  if (process.platform === 'darwin')
-    return `macosx_${Number.parseInt(process.versions.node, 10) > 22 ? 14 : 11}_0_${machine()}`;
+  // Node needs macOS 13.5, and a tag can only name a major version.
+  if (process.platform === 'darwin') return `macosx_14_0_${machine()}`;
   if (process.platform !== 'linux') throw new Error(`there is no wheel for ${process.platform}: use the archive`);
   const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
   if (header.glibcVersionRuntime === undefined) return `musllinux_1_2_${machine()}`;
-  // A binary names each version of glibc whose symbols it needs.
+  const ownMinorVersion = header.glibcVersionRuntime.split('.')[1];
+  // A binary names each version of glibc that it needs. Some versions, such as GLIBC_ABI_DT_RELR, have no number, and then
+  // only this machine's glibc is known to be new enough.
   const minorVersions = files
-    .filter(({ path }) => /[./]node$/.test(path))
-    .flatMap(({ content }) =>
-      Array.from(content.toString('latin1').matchAll(/\0GLIBC_2\.(\d+)/g), ([, minor]) => Number(minor)),
-    );
+    .filter(({ path }) => /[./]node$/.test(path) || path.endsWith(LIBATOMIC))
+    .flatMap(({ content }) => Array.from(content.toString('latin1').matchAll(/\0GLIBC_(?:2\.(\d+)|ABI_)/g)))
+    .map(([, minor]) => Number(minor ?? ownMinorVersion));
   return `manylinux_2_${Math.max(...minorVersions)}_${machine()}`;
 }
 

@@ -32,8 +32,9 @@ export const CORE: readonly string[] = [
   'test/compat/kafkajs.test.ts',
   'test/compat/kafkajs-mocks.test.ts',
   'test/compat/platformatic.test.ts',
-  // The console in a browser, pytest and JUnit
+  // The console in a browser, the standalone archive, pytest and JUnit
   'test/console/poison-message.test.ts',
+  'test/compat/standalone-archive.test.ts',
   'test/compat/pytest-wheel.test.ts',
   'test/compat/test-cluster.test.ts',
 ];

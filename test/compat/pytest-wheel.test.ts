@@ -1,6 +1,6 @@
 /** Builds the wheel, installs its file in a new virtual environment, and runs pytest with nothing else in PATH. */
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
@@ -11,6 +11,7 @@ import { clientsDirectory, codePath, projectRoot } from '../harness/system/paths
 import { findPostgres, startPostgres } from '../harness/system/postgres.ts';
 import { runProgram, runSuccessfully } from '../harness/system/program.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
+import { checkRunsWithoutLibatomic } from './minimal-root.ts';
 import { NODE_LICENSE_FLAGS } from './node-license.ts';
 import { PRELOADS, REJECTED_FLAG, UNKNOWN_FLAG } from './node-preloads.ts';
 
@@ -71,6 +72,10 @@ test('the wheel', async (context) => {
     const command = ['test-cluster', '--topic', 'orders', '--', '/bin/sh', '-c', 'sluice topics list; exit 3'];
     assert.match(await run(3, 'sluice', command), /orders/);
   });
+
+  await context.test('runs on a system without libatomic', (inner) =>
+    checkRunsWithoutLibatomic(inner, globSync(join(home, 'venv/lib/*/site-packages/pytest_sluice/archive'))[0]!),
+  );
 
   await context.test('passes twine check --strict', async () => {
     const packages = join(home, 'dist', 'packages');

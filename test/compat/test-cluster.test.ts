@@ -14,6 +14,7 @@ import { clientsDirectory, codePath, projectRoot } from '../harness/system/paths
 import { findPostgres, startPostgres } from '../harness/system/postgres.ts';
 import { type ProgramOptions, runProgram, runSuccessfully } from '../harness/system/program.ts';
 import { compileJava, findFranzGo, findNodeClient, requireToolchain } from '../harness/system/toolchain.ts';
+import { checkRunsWithoutLibatomic } from './minimal-root.ts';
 import { NODE_LICENSE_FLAGS } from './node-license.ts';
 import { PRELOADS, REJECTED_FLAG, UNKNOWN_FLAG } from './node-preloads.ts';
 
@@ -62,7 +63,7 @@ function installExtension(): Promise<unknown> {
 }
 
 /** `directory` has a project that Maven has tested. */
-async function checkExtraction(directory: string): Promise<void> {
+async function checkExtraction(context: TestContext, directory: string): Promise<void> {
   const report = readFileSync(join(directory, 'target/surefire-reports/TEST-OrdersTest.xml'), 'utf8');
   const property = (name: string) => new RegExp(`name="${name}" value="([^"]*)"`).exec(report)![1]!;
   const [cache, temporary] = [join(directory, 'my cache'), join(directory, 'tmp')];
@@ -78,6 +79,9 @@ async function checkExtraction(directory: string): Promise<void> {
   const ofUser = join(cache, readdirSync(cache)[0]!);
   const [build, ...others] = readdirSync(ofUser).sort();
   assert.deepEqual(others, ['lock']);
+  await context.test('the extracted files run on a system without libatomic', (inner) =>
+    checkRunsWithoutLibatomic(inner, join(ofUser, build!)),
+  );
   writeFileSync(join(ofUser, build!, 'dist/bundle/cli/main.js'), '');
   assert.match(await start(), /^127\.0\.0\.1:/, 'a damaged copy is replaced');
   assert.match(await start(PRELOADS), /^127\.0\.0\.1:/, 'preloads are removed');
@@ -141,8 +145,9 @@ test('the example for JUnit passes, and a failed test shows its cause and the re
   assert.doesNotMatch(output, /\{"error"|Exception in thread/);
   assert.match(output, /The cluster of kill\(\):.*Topics:\s+orders/s);
   assert.match(output, /the cluster did not start\n.*--brokers.*many/);
-  await context.test('parallel JVMs without a PATH share one private extraction, and leave no cluster behind', () =>
-    checkExtraction(options.workingDirectory!),
+  await context.test(
+    'parallel JVMs without a PATH share one private extraction, and leave no cluster behind',
+    (inner) => checkExtraction(inner, options.workingDirectory!),
   );
 });
 
