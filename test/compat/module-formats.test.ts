@@ -18,7 +18,7 @@ const run = (name: string, ...parameters: string[]) =>
  * declaration files, for `require` and for `import`.
  */
 const RESOLUTIONS = [
-  ['commonjs', 'node10'],
+  ['commonjs', 'node10', '--ignoreDeprecations', '6.0'],
   ['node16', 'node16', '--skipLibCheck'],
   ['nodenext', 'nodenext', '--skipLibCheck'],
   ['esnext', 'bundler'],
@@ -37,7 +37,7 @@ describe('module formats', { concurrency: 1 }, () => {
   for (const [module, resolution, ...more] of RESOLUTIONS) {
     test(`TypeScript finds the types with module ${module}`, async (context) => {
       if (requireToolchain(context, installed) === undefined) return;
-      const options = ['--noEmit', '--strict', '--target', 'es2022', '--types', 'node', '--esModuleInterop'];
+      const options = ['--ignoreConfig', '--noEmit', '--strict', '--target', 'es2022', '--types', 'node'];
       await run('tsc', ...options, '--module', module, '--moduleResolution', resolution, ...more, 'round-trip.ts');
     });
   }
