@@ -33,19 +33,19 @@ const MOCKS: Readonly<Record<string, { readonly factory?: string; readonly body:
       expect([kafka.producer(), kafka.consumer(), kafka.admin()]).toEqual(['a producer', undefined, undefined]);
       expect(Kafka).toHaveBeenCalledTimes(1);
       expect(logLevel.ERROR).toBe(1);
-      Kafka.mockImplementation(() => ({ admin: () => 'an admin' }));
+      Kafka.mockImplementation(function () { return { admin: () => 'an admin' }; });
       expect(new Kafka({}).admin()).toBe('an admin');
       expect(new (await actual()).Kafka({ brokers: [] }).admin().listTopics).toBeInstanceOf(Function);`,
   },
   factory: {
-    factory: `() => ({ Kafka: RUNNER.fn(() => ({ producer: () => 'a producer' })), logLevel: {} })`,
+    factory: `() => ({ Kafka: RUNNER.fn(function () { return { producer: () => 'a producer' }; }), logLevel: {} })`,
     body: `
       expect(new Kafka({}).producer()).toBe('a producer');
       expect(new (await actual()).Kafka({ brokers: [] }).admin().listTopics).toBeInstanceOf(Function);
       expect(new (await load('kafkajs/src/errors.js')).KafkaJSError('failed').retriable).toBe(true);`,
   },
   partial: {
-    factory: '(ASYNC () => ({ ...(AWAIT actual()), Kafka: RUNNER.fn(() => ({})) }))',
+    factory: '(ASYNC () => ({ ...(AWAIT actual()), Kafka: RUNNER.fn(function () { return {}; }) }))',
     body: `
       expect([new Kafka({}), logLevel.ERROR]).toEqual([{}, 1]);
       expect(new (await actual()).Kafka({ brokers: [] }).admin().listTopics).toBeInstanceOf(Function);`,
