@@ -12,6 +12,7 @@ export const RELEASES = [
   'b6e24e7b3',
   '055e6e255',
   'a16edcb4f',
+  '3288ea703',
 ] as const;
 
 export type Release = (typeof RELEASES)[number];

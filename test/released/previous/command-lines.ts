@@ -1,5 +1,5 @@
 /**
- * Command lines that follow the manual of 0.8.0. Arguments are separated by single spaces, and the test adds the options that
+ * Command lines that follow the manual of 0.9.0. Arguments are separated by single spaces, and the test adds the options that
  * connect to the cluster.
  */
 
@@ -7,6 +7,7 @@
 export const FILES: Readonly<Record<string, string>> = {
   'lines.txt': 'one\ntwo\n',
   'orders.txt': '{"id":1}|{"id":2}\n',
+  'orders.csv': 'id,total\n1,19.90\n',
   'order.proto': 'syntax = "proto3"; message Order { int32 id = 1; string note = 2; }',
   'cart.avsc': '{"type":"record","name":"Cart","fields":[{"name":"order","type":"Order"}]}',
   'server.properties': 'num.partitions=2\n',
@@ -24,6 +25,8 @@ export const RECORD_LINES: readonly string[] = [
   'topics alter orders --partitions 3 --config segment.ms=600000 --reset retention.ms --yes --json',
   'produce orders lines.txt -k ann -H from=test -z lz4 --acks all --linger 1ms --batch-size 1000 --json',
   'produce orders lines.txt -p 0 --transactional-id writer --transaction-timeout 30s --json',
+  'produce orders orders.csv --format csv --rows objects --key-column id --json',
+  'consume orders --from-beginning --exit --format csv --columns key,value.total',
   'consume orders --from-beginning --exit --isolation read_committed --rack west --json',
   'consume orders --from-beginning --max 1 --search one --json',
   'consume orders --from-beginning --max 1 --group billing --instance-id one --no-commit',
@@ -69,7 +72,7 @@ export const securityLines = ({ tokenId }: { readonly tokenId: string }): string
   'tokens list --owner ann --json',
   `tokens renew ${tokenId} --for 20m --json`,
   `tokens expire ${tokenId} --in 10m --yes --json`,
-  'users delete ann --yes --json',
+  'users delete ann --delete-acls --yes --json',
 ];
 
 const JOB = '--name yearly --priority 2 --attempts 3 --backoff 1s';
@@ -128,7 +131,7 @@ const NODE = '--container --config server.properties --data-dir node --json';
 /** For a node whose listeners are in the environment, as in a container. */
 export const CONTAINER_LINES: readonly string[] = [
   `config explain ${NODE}`,
-  `start ${NODE} --detach --timeout 60s`,
+  `start ${NODE} --detach --no-fsync --timeout 60s`,
   'wait --container',
   `stop ${NODE} --timeout 60s`,
   `log restore-strays ${NODE} --dry-run`,

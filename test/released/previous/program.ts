@@ -1,4 +1,4 @@
-/** An application that follows the manual of 0.8.0. It uses only the package's entry points, as a user's project does. */
+/** An application that follows the manual of 0.9.0. It uses only the package's entry points, as a user's project does. */
 import assert from 'node:assert/strict';
 import {
   type Admin,
@@ -73,6 +73,29 @@ export async function produceAndConsume(): Promise<void> {
   await admin.commitGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1n }]);
   assert.equal((await admin.groupLag('billing'))[0]?.lag, 2);
   assert.ok((await admin.deleteTopics(['orders']))[0]?.ok);
+}
+
+export async function loadLookupTable(): Promise<void> {
+  await using cluster = await startCluster({ topics: ['customers'] });
+  const client = cluster.client();
+  await client.producer({ key: string, value: json() }).sendAll([
+    { topic: 'customers', key: 'ann', value: { id: 2n ** 60n } },
+    { topic: 'customers', key: 'bob', value: { id: 2 } },
+    { topic: 'customers', key: 'bob', value: null },
+  ]);
+  const customers = new Map<string | null, unknown>();
+  const consumer = client.consumer({
+    topics: ['customers'],
+    key: string,
+    value: json(),
+    onCaughtUp: () => void consumer.close(),
+    onLost: () => customers.clear(),
+  });
+  for await (const { key, value } of consumer) {
+    if (value === null) customers.delete(key);
+    else customers.set(key, value);
+  }
+  assert.deepEqual([...customers], [['ann', { id: 2n ** 60n }]]);
 }
 
 async function clusterWithOrders(): Promise<TestCluster> {
