@@ -3,10 +3,14 @@
  * batch returns to its original position, so that no later batch is sent before it.
  */
 
-import type { SluiceError } from '../../common/base/errors.ts';
+import { SluiceError } from '../../common/base/errors.ts';
 import type { BrokerId } from '../../common/base/units.ts';
+import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { BATCH_HEADER_BYTES } from '../../common/records/batch.ts';
 import { Contact } from '../base/contact.ts';
+import { brokerError } from '../base/errors.ts';
+import type { TopicInfo } from '../cluster/metadata-cache.ts';
 import type { BatchBuffers } from './batch-buffers.ts';
 import type { ResolvedProducerOptions } from './options.ts';
 import { type BatchFormat, NO_SEQUENCE, PendingBatch, type ProducerIdentity } from './pending-batch.ts';
@@ -24,6 +28,8 @@ const MAX_UNIT_BATCH_BYTES = 16 * 1024 * 1024;
  * record that is sent after a process freeze, or late in an outage, would expire immediately.
  */
 const OPEN_SHARE_OF_TIMEOUT = 0.1;
+/** Without topic IDs, only time distinguishes a deleted partition from a new one that a broker does not know yet. */
+const METADATA_LAG_MS = 5000;
 
 export class PartitionQueue {
   readonly topic: string;
@@ -32,6 +38,8 @@ export class PartitionQueue {
   readonly waiting: PendingBatch[] = [];
   readonly inFlight = new Set<PendingBatch>();
   readonly contact = new Contact();
+  /** The topic for which the last record was assigned to this partition. */
+  topicId: Uuid = ZERO_UUID;
   nextSequence = 0;
   /** When the retry backoff ends. */
   notBeforeMs = 0;
@@ -77,6 +85,15 @@ export class PartitionQueue {
 
   get idle(): boolean {
     return this.waiting.length === 0 && this.inFlight.size === 0;
+  }
+
+  /** The error for the queue's records if their topic was recreated without this partition. */
+  errorIfGone({ id, partitions }: TopicInfo, nowMs: number): SluiceError | undefined {
+    if (this.partition < partitions.length) return undefined;
+    if (id === ZERO_UUID ? nowMs - this.failingSinceMs < METADATA_LAG_MS : id === this.topicId) return undefined;
+    const why = 'the topic was recreated with fewer partitions';
+    const { code, message } = brokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `${this.topic}-${this.partition}`, why);
+    return new SluiceError(code, message, { retriable: true, remedy: 'Send the records again.' });
   }
 
   /** The open batch, if a record of at most `recordBytes` fits into it. */

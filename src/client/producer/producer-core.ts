@@ -172,6 +172,9 @@ export class ProducerCore implements AsyncDisposable {
     this.#sender.onIdentityChanged = () => {
       for (const { queues } of this.#topics.values()) for (const queue of queues) queue?.restart();
     };
+    this.#sender.onTopicRefreshed = (info) => {
+      this.#stateOf(info.name).info = info;
+    };
     const { transactionalId, transactionTimeoutMs: timeoutMs } = this.#options;
     if (transactionalId === undefined) return;
     const connectionName = `producer-${++producers}`;
@@ -399,12 +402,13 @@ export class ProducerCore implements AsyncDisposable {
   ): void {
     const key = toBytes(record.key ?? null);
     const value = toBytes(record.value);
-    // Uses the newest metadata, which may have more partitions. If it was invalidated, the previous one still applies.
+    // Uses the newest metadata, whose partition count may differ. If it was invalidated, the previous one still applies.
     const topic = this.#cluster.lastKnownTopic(record.topic) ?? info;
     state.info = topic;
     const partition = this.#choosePartition(topic, { record, bytes, key, value });
     state.queues[partition] ??= new PartitionQueue(record.topic, partition, this.#options, this.#batchBuffers);
     const queue = state.queues[partition];
+    queue.topicId = topic.id;
     const { clock } = this.#cluster.dependencies;
     const wallMs = record.timestamp === undefined ? clock.wallMs() : this.#approximateWallMs();
     const timestamp = record.timestamp ?? wallMs;

@@ -205,3 +205,12 @@ test('metadata polling stops when the producer reconnects to the same leader', a
   await sim.pass(1000);
   assert.deepEqual([sim.timeline, sim.lookupsMs.at(-1)], [['a@0', 'a@100'], 100]);
 });
+
+test('a partition without a leader does not hold up the other partitions of its topic', async () => {
+  const sim = new SimulatedProducer();
+  sim.elect(0, -1);
+  sim.send('a');
+  sim.send('b', { partition: 2 });
+  await sim.pass(1000);
+  assert.deepEqual(sim.outcomes, { b: 0 });
+});

@@ -739,51 +739,65 @@ export class Sender {
   /** Called before waiting batches get new sequence numbers. All queues, including idle ones, have to restart theirs. */
   onIdentityChanged: (() => void) | undefined;
 
-  #refreshMetadata(queue: PartitionQueue): void {
-    const { topic } = queue;
+  /** Called with newly loaded metadata, before the records of partitions that it lacks fail. */
+  onTopicRefreshed: ((topic: TopicInfo) => void) | undefined;
+
+  #refreshMetadata({ topic }: PartitionQueue): void {
     if (this.#refreshing.has(topic)) return;
     this.#refreshing.add(topic);
     let failingSinceMs = Infinity;
-    const failed = (failure: unknown): void => {
+    const onLoaded = (info: TopicInfo): void => {
       this.#refreshing.delete(topic);
-      for (const each of this.#active) {
-        if (each.topic !== topic) continue;
-        each.notBeforeMs = Math.max(each.notBeforeMs, this.#nowMs() + this.#cluster.options.backoff.firstMs);
-        if (failure !== undefined && this.#endsDelivery(failure))
-          this.#failQueue(each, asSluiceError(failure), failingSinceMs);
+      this.onTopicRefreshed?.(info);
+      for (const queue of this.#queuesOf(topic))
+        if ((info.partitions[queue.partition]?.leader ?? -1) < 0) this.#onNoLeader(queue, info);
+      this.wakeUp();
+    };
+    const onGivenUp = (failure: unknown): void => {
+      this.#refreshing.delete(topic);
+      for (const queue of this.#queuesOf(topic)) {
+        this.#delayLookup(queue);
+        if (this.#endsDelivery(failure)) this.#failQueue(queue, asSluiceError(failure), failingSinceMs);
       }
       this.wakeUp();
     };
     const onFailure = (error: SluiceError): void => {
-      for (const each of this.#active) {
-        if (each.topic !== topic) continue;
-        each.lastFailure = error;
-        if (failingSinceMs === Infinity) each.sealOpenBatch();
+      for (const queue of this.#queuesOf(topic)) {
+        queue.lastFailure = error;
+        if (failingSinceMs === Infinity) queue.sealOpenBatch();
       }
       failingSinceMs = Math.min(failingSinceMs, this.#nowMs());
     };
     this.#cluster.forgetTopic(topic);
-    this.#cluster.topic(topic, { create: this.#options.createTopics, onFailure }).then((topicInfo: TopicInfo) => {
-      if (topicInfo.partitions.some(({ leader }) => leader < 0)) {
-        this.#recordMissingLeaders(topicInfo);
-        failed(undefined);
-      }
-      this.#refreshing.delete(topic);
-      this.wakeUp();
-    }, failed);
+    this.#cluster.topic(topic, { create: this.#options.createTopics, onFailure }).then(onLoaded, onGivenUp);
   }
 
-  #recordMissingLeaders({ name, partitions }: TopicInfo): void {
-    for (const queue of this.#active) {
-      if (queue.topic !== name || (partitions[queue.partition]?.leader ?? -1) >= 0) continue;
-      queue.lastFailure = brokerError(ErrorCode.LEADER_NOT_AVAILABLE, nameOf(queue));
-      if (this.#options.leaderRetries === Infinity || queue.notBeforeMs > this.#nowMs()) continue;
+  #queuesOf(topic: string): PartitionQueue[] {
+    return [...this.#active].filter((queue) => queue.topic === topic);
+  }
+
+  /** Delays only this queue. Its next lookup evicts the topic from the cache, so the others must be sent before that. */
+  #onNoLeader(queue: PartitionQueue, topic: TopicInfo): void {
+    const nowMs = this.#nowMs();
+    const gone = queue.errorIfGone(topic, nowMs);
+    if (gone !== undefined) {
+      this.#failQueue(queue, gone);
+      return;
+    }
+    queue.lastFailure = brokerError(ErrorCode.LEADER_NOT_AVAILABLE, nameOf(queue));
+    if (queue.partition >= topic.partitions.length) queue.startFailing(nowMs);
+    if (this.#options.leaderRetries !== Infinity && queue.notBeforeMs <= nowMs) {
       queue.follow(-1);
-      queue.startFailing(this.#nowMs());
+      queue.startFailing(nowMs);
       if (++queue.leaderFailures > this.#options.leaderRetries)
         this.#failQueue(queue, queue.lastFailure, queue.failingSinceMs);
       else this.#backOff(queue);
     }
+    this.#delayLookup(queue);
+  }
+
+  #delayLookup(queue: PartitionQueue): void {
+    queue.notBeforeMs = Math.max(queue.notBeforeMs, this.#nowMs() + this.#cluster.options.backoff.firstMs);
   }
 
   /** Fails the waiting batches, except those opened after `openedUntilMs`, whose retries start now. */
@@ -796,6 +810,9 @@ export class Sender {
   #open(broker: BrokerState, nowMs: number): void {
     if (broker.opening || broker.notBeforeMs > nowMs) return;
     broker.opening = true;
+    // With acks 0, closing the connection is a broker's only way to report that a partition has moved or is gone.
+    if (this.#options.acks === 0 && broker.connection !== undefined)
+      for (const queue of this.#active) this.#cluster.forgetTopic(queue.topic);
     this.#cluster.connection(broker.leader, PRODUCE_CONNECTION_NAME).then(
       (connection) => {
         broker.opening = false;

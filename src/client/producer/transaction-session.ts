@@ -18,7 +18,7 @@ import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../../common/protocol/schema.ts';
 import type { ResponseBody } from '../base/api-types.ts';
 import { Contact } from '../base/contact.ts';
-import { brokerError, mayRetry, permanentBrokerError } from '../base/errors.ts';
+import { brokerError, mayRetry, permanent, permanentBrokerError } from '../base/errors.ts';
 import { groupByTopic } from '../base/group-by-topic.ts';
 import type { BrokerConnection, RequestOptions } from '../cluster/broker-connection.ts';
 import type { Cluster, RetryingOptions } from '../cluster/cluster.ts';
@@ -193,9 +193,23 @@ export class TransactionSession {
       addPartitionsToTxn,
       this.#inSameCluster(body),
       options,
-      ({ resultsByTopicV3AndBelow: results }) =>
-        firstError(results.flatMap((topic) => topic.resultsByPartition.map((each) => each.partitionErrorCode))),
+      ({ resultsByTopicV3AndBelow: results }) => {
+        const codes = results.flatMap((topic) => topic.resultsByPartition.map((each) => each.partitionErrorCode));
+        if (codes.includes(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)) this.#rejectGonePartitions(queues);
+        return firstError(codes);
+      },
     );
+  }
+
+  /** The sender never asks for the leader of a partition that cannot be added, so it would not notice a recreated topic. */
+  #rejectGonePartitions(queues: readonly PartitionQueue[]): void {
+    for (const queue of queues) {
+      const topic = this.#cluster.lastKnownTopic(queue.topic);
+      const gone = topic && queue.errorIfGone(topic, this.#cluster.dependencies.clock.monotonicMs());
+      if (gone !== undefined) throw permanent(gone);
+    }
+    // The next attempt sees the result, and reports an outage.
+    this.#cluster.fetchMetadata([...new Set(queues.map(({ topic }) => topic))]).catch(() => undefined);
   }
 
   /** Commits offsets as part of the transaction. */
