@@ -127,6 +127,17 @@ export const iterable = must(
   (value) => typeof value === 'object' && value !== null && Symbol.iterator in value,
 );
 
+/** These keep their entries where `Object.entries` finds none. The global `Headers` is not used, because it loads `fetch`. */
+const OPAQUE_COLLECTIONS: ReadonlySet<unknown> = new Set(['Map', 'Headers']);
+
+export const recordHeaders: Check = (value, name) => {
+  const expected = 'an object or a list';
+  if (typeof value !== 'object' || value === null) return { name, value, expected };
+  const type = (value as { readonly [Symbol.toStringTag]?: string })[Symbol.toStringTag];
+  if (type === undefined || !(OPAQUE_COLLECTIONS.has(type) || value instanceof Map)) return undefined;
+  return { name, value, expected, found: `a ${type} object` };
+};
+
 /** Accepts fractions and Infinity. */
 export function atLeast(least: number): Check {
   return must(`a number of at least ${least}`, (value) => typeof value === 'number' && value >= least);

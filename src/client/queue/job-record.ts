@@ -30,7 +30,18 @@ import {
   JOB_PRIORITY_HEADER,
   positionOf,
 } from '../../common/records/job-headers.ts';
-import { anObject, type Check, checked, checkOptions, either, fields, flag, must, text } from '../base/arguments.ts';
+import {
+  anObject,
+  type Check,
+  checked,
+  checkOptions,
+  either,
+  fields,
+  flag,
+  must,
+  recordHeaders,
+  text,
+} from '../base/arguments.ts';
 import { invalidOption } from '../base/errors.ts';
 import { onlyKnown } from '../base/unknown-options.ts';
 import type { ProducerRecord } from '../producer/producer-record.ts';
@@ -82,10 +93,7 @@ const JOB_OPTIONS = {
     backoff,
     onlyKnown(fields<Backoff>({ delayMs: backoff }, { multiplier, maxDelayMs: backoff })),
   ),
-  headers: must(
-    'an object or a list',
-    (value) => typeof value === 'object' && value !== null && !(value instanceof Map),
-  ),
+  headers: recordHeaders,
 };
 
 export const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, Check> = { ...JOB_OPTIONS, skipIfUnfinished: flag };

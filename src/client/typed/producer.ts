@@ -14,10 +14,10 @@ import {
   atLeast,
   checked,
   checkOptions,
-  either,
   fields,
   iterable,
   optional,
+  recordHeaders,
 } from '../base/arguments.ts';
 import { type Serializer, serialized, serializer } from '../base/serializers.ts';
 import { type Closable, HANDLER_TIMEOUT_MS, Shutdown } from '../base/shutdown.ts';
@@ -43,6 +43,7 @@ import { MetricsPusher } from '../telemetry/metrics-pusher.ts';
 import { producerMetrics } from '../telemetry/standard-metrics.ts';
 import { type RecordSink, tracedProducer } from '../telemetry/traced-producer.ts';
 import type { Consumer } from './consumer.ts';
+import { rejectMisspelledFields } from './misspelled-fields.ts';
 import { transactionalConsumer } from './transactional-consumers.ts';
 
 export interface ClientProducerOptions<K, V> extends ProducerOptions {
@@ -511,6 +512,7 @@ function checkedRecord<R extends OutgoingRecord<unknown, unknown>>(record: R): R
   }
   if (record.value === undefined && 'messages' in record) throw recordWithMessages();
   rejectDryRun('a record', record);
+  rejectMisspelledFields(record);
   return record;
 }
 
@@ -526,11 +528,9 @@ function recordWithMessages(): SluiceError {
   });
 }
 
-const headerObject = either('an object or a list');
-
 function headerList(headers: NonNullable<OutgoingRecord<unknown, unknown>['headers']>): InnerRecord['headers'] {
   if (Array.isArray(headers)) return headers;
-  if (typeof headers !== 'object' || headers instanceof Map) checked('headers', headers, headerObject);
+  checked('headers', headers, recordHeaders, 'Convert a Map or Headers with Object.fromEntries.');
   return Object.entries(headers).map(([key, value]) => ({ key, value }));
 }
 
