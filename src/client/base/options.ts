@@ -22,8 +22,9 @@ export interface ClusterOptions {
   /** The name that identifies this client in broker logs and quotas. Default `sluice`. */
   readonly clientId?: string;
   /**
-   * The ID of the only cluster that this client may use. Brokers of any other cluster count as unreachable. Default: the
-   * client follows its bootstrap servers to another cluster if no broker of its own is reachable.
+   * The ID of the only cluster that this client may use. Brokers of any other cluster count as unreachable. With `'any'`,
+   * the client follows its bootstrap servers to another cluster if no broker of its own is reachable. Default: the first
+   * cluster that the client reaches.
    */
   readonly clusterId?: string;
   /** The timeout for opening a connection. Default 10000. */
@@ -63,9 +64,16 @@ export interface InternalClusterOptions extends ClusterOptions {
   readonly backoffCurve?: Pick<Backoff, 'multiplier' | 'jitter'>;
 }
 
+export interface ClusterSettings extends InternalClusterOptions {
+  /** Set by an application's `Client`. For the KafkaJS API, the tools and the brokers, `clusterId` defaults to `'any'`. */
+  readonly keepsFirstCluster?: boolean;
+}
+
 export interface ResolvedOptions {
   readonly bootstrap: readonly Endpoint[];
+  /** Null if the first metadata decides. */
   readonly clusterId: string | null;
+  readonly mayChangeCluster: boolean;
   readonly connection: ConnectionOptions;
   /**
    * Used for the cluster's built-in schema registry. Wrapped in a function so that logging the options leaks no
@@ -82,7 +90,7 @@ export interface ResolvedOptions {
 
 /** Throws a SluiceError INVALID_OPTION or INVALID_BOOTSTRAP_SERVERS. */
 export function resolveClusterOptions(
-  { bootstrapServers, backoffCurve, ...options }: InternalClusterOptions,
+  { bootstrapServers, backoffCurve, keepsFirstCluster = false, ...options }: ClusterSettings,
   { needsBootstrap = true } = {},
 ): ResolvedOptions {
   checkOptions(
@@ -107,7 +115,8 @@ export function resolveClusterOptions(
   );
   return {
     bootstrap: needsBootstrap ? parseBootstrapServers(bootstrapServers) : [],
-    clusterId: options.clusterId ?? null,
+    clusterId: options.clusterId === 'any' ? null : (options.clusterId ?? null),
+    mayChangeCluster: options.clusterId === undefined ? !keepsFirstCluster : options.clusterId === 'any',
     connection: {
       clientId: options.clientId ?? 'sluice',
       connectTimeoutMs: options.connectTimeoutMs ?? 10_000,

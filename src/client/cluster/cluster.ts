@@ -3,9 +3,8 @@
  * bootstrap servers, caches metadata, pools connections and retries requests, like `NetworkClient` and `Metadata` in
  * Kafka's Java client.
  *
- * Every connection is verified against the cluster ID. The client switches to another cluster only if no known broker
- * is reachable and a freshly resolved bootstrap address points to the other cluster. With the `clusterId` option, it
- * never does.
+ * Every connection is verified against the cluster ID. The client switches to another cluster only if its options allow
+ * it, no known broker is reachable, and a freshly resolved bootstrap address points to the other cluster.
  */
 
 import { SluiceError } from '../../common/base/errors.ts';
@@ -22,7 +21,7 @@ import { Contact } from '../base/contact.ts';
 import { debug } from '../base/debug.ts';
 import { brokerError, clientClosed, mayRetry, permanent, permanentBrokerError } from '../base/errors.ts';
 import { firstSuccess } from '../base/first-success.ts';
-import { type ClusterOptions, type ResolvedOptions, resolveClusterOptions } from '../base/options.ts';
+import { type ClusterSettings, type ResolvedOptions, resolveClusterOptions } from '../base/options.ts';
 import { OutageLog } from '../base/outage-log.ts';
 import { type BrokerConnection, ping, type RequestOptions } from './broker-connection.ts';
 import { ConnectionPool, MAIN_CONNECTION } from './connection-pool.ts';
@@ -35,7 +34,7 @@ import {
   type PartitionInfo,
   type TopicInfo,
 } from './metadata-cache.ts';
-import { rememberCluster, WrongPeerError } from './peer-check.ts';
+import { rememberCluster, WrongPeerError, withClusterIdHint } from './peer-check.ts';
 import { retryInTime } from './retry.ts';
 import { judgeConnectFailure, lookupError } from './retry-policy.ts';
 import { traceMetadata } from './trace-metadata.ts';
@@ -130,7 +129,7 @@ export class Cluster implements AsyncDisposable {
   #hasBootstrapped = false;
   readonly #respondedMs = new WeakMap<BrokerConnection, number>();
 
-  constructor(options: ClusterOptions, dependencies: ClientDependencies = systemDependencies) {
+  constructor(options: ClusterSettings, dependencies: ClientDependencies = systemDependencies) {
     this.#isBootstrapStale = dependencies.findBootstrapServers !== undefined && options.bootstrapServers.length === 0;
     this.options = resolveClusterOptions(options, { needsBootstrap: !this.#isBootstrapStale });
     this.#bootstrap = this.options.bootstrap;
@@ -453,6 +452,8 @@ export class Cluster implements AsyncDisposable {
         this.#hasBootstrapped = !this.#pool.closeOthers(this.brokers);
       return connection;
     } catch (error) {
+      const keepsFirstCluster = this.options.clusterId === null && !this.options.mayChangeCluster;
+      if (keepsFirstCluster && error instanceof WrongPeerError) throw withClusterIdHint(endpoint, error);
       throw judgeConnectFailure(error, this.#hasConnected);
     }
   }
@@ -460,7 +461,7 @@ export class Cluster implements AsyncDisposable {
   /** Tries known brokers in random order, then the bootstrap servers. Addresses that failed recently come last. */
   async #anyBroker(
     connectionName: string,
-    { mayChangeCluster = this.options.clusterId === null, skipsSlow = this.skipsSlowBrokers } = {},
+    { mayChangeCluster = this.options.mayChangeCluster, skipsSlow = this.skipsSlowBrokers } = {},
   ): Promise<BrokerConnection> {
     if (this.closing.aborted) throw clientClosed();
     const { random, clock, findBootstrapServers } = this.dependencies;

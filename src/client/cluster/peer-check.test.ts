@@ -17,7 +17,11 @@ interface Route {
   readonly isCached?: boolean;
 }
 
-function setUp({ bootstrapServers = 'b:1', clusterId = undefined as string | undefined } = {}) {
+function setUp({
+  bootstrapServers = 'b:1',
+  clusterId = undefined as string | undefined,
+  keepsFirstCluster = false,
+} = {}) {
   const [own, other] = ['own', 'other'].map((clusterId) => {
     const brokers = Object.assign(new SimulatedBrokers([1, 2]), { clusterId });
     brokers.serve(deleteGroups, () => ({ results: [] }));
@@ -35,7 +39,7 @@ function setUp({ bootstrapServers = 'b:1', clusterId = undefined as string | und
   };
   const newCluster = (dependencies = {}) => {
     const cluster = new Cluster(
-      { bootstrapServers, clusterId, operationTimeoutMs: 5000 },
+      { bootstrapServers, clusterId, keepsFirstCluster, operationTimeoutMs: 5000 },
       { ...own.dependencies, connect, ...dependencies },
     );
     cluster.onClusterChanged = (message) => void warnings.push(message);
@@ -81,7 +85,7 @@ test('a client does not switch clusters while a broker of its original cluster i
 });
 
 test('a client follows a freshly resolved bootstrap address to a new cluster and warns once', async () => {
-  const { other, cluster, warnings, write, reroute } = setUp();
+  const { other, cluster, warnings, write, reroute } = setUp({ keepsFirstCluster: true, clusterId: 'any' });
   await write(1);
   reroute({ 1: { to: other }, 2: { to: other } });
   assert.deepEqual(await Promise.all([write(2), cluster.connection('any').then(() => 'sent')]), ['sent', 'sent']);
@@ -163,4 +167,16 @@ test('a gateway that replaces the cluster behind open connections causes a warni
   own.clusterId = 'next';
   assert.equal((await cluster.fetchMetadata([])).clusterId, 'next');
   assert.equal(warnings.length, 1);
+});
+
+test("an application's client stays with its first cluster, and resumes when that returns", async () => {
+  const { own, other, cluster, warnings, write, reroute } = setUp({ keepsFirstCluster: true });
+  await write(1);
+  reroute({ 1: { to: other }, 2: { to: other } });
+  assert.equal(await write('any'), 'CLUSTER_UNREACHABLE');
+  const failure = { message: /cluster other, not to own; .*clusterId: 'any'/, remedy: /data directory/ };
+  for (const destination of [1, 'any'] as const) await assert.rejects(cluster.connection(destination), failure);
+  reroute({ 1: { to: own } });
+  assert.equal(await write(1), 'sent');
+  assert.deepEqual([other.of(deleteGroups), warnings], [[], []]);
 });

@@ -31,6 +31,13 @@ export class WrongPeerError extends SluiceError {
   }
 }
 
+/** For a client that stays with its first cluster by default. The hint is part of the reason, which every report includes. */
+export function withClusterIdHint(endpoint: Endpoint, error: WrongPeerError): WrongPeerError {
+  if (error.resolvedCluster === undefined) return error;
+  const reason = `${error.reason}; a running client changes clusters only with clusterId: 'any'`;
+  return new WrongPeerError(endpoint, reason, error.resolvedCluster);
+}
+
 const MAX_ENDPOINTS = 4096;
 
 /**

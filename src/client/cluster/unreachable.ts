@@ -34,6 +34,9 @@ const REASONS: Readonly<Record<string, string>> = {
   NOT_A_BROKER: 'not a Kafka broker',
 };
 
+const OTHER_CLUSTER_REMEDY =
+  'Check the address, and that the broker was started with its data directory. If the cluster was replaced on purpose, restart the application.';
+
 /** Whether a connection could not be opened, so that no request was sent. */
 export function isUnreachable(error: unknown): error is SluiceError {
   return error instanceof SluiceError && (error.code === 'CLUSTER_UNREACHABLE' || error.code === 'BROKER_UNREACHABLE');
@@ -51,10 +54,13 @@ export function wasClosedByBroker(error: unknown): boolean {
 export function noBrokerReachable(attempts: readonly FailedAttempt[]): SluiceError {
   const tried = attempts.map(({ endpoint, error }) => `${formatEndpoint(endpoint)}${inBrackets(reasonOf(error))}`);
   const denied = permissionRemedy(attempts.at(-1)?.error);
+  const remedy = attempts.some(({ error }) => isOfOtherCluster(error))
+    ? OTHER_CLUSTER_REMEDY
+    : 'Check the bootstrap servers, and that at least one of them is running.';
   return new SluiceError('CLUSTER_UNREACHABLE', `no broker responds at ${[...new Set(tried)].join(', ')}`, {
     // A process cannot gain a permission.
     retriable: denied === undefined,
-    remedy: denied ?? 'Check the bootstrap servers, and that at least one of them is running.',
+    remedy: denied ?? remedy,
     cause: attempts.at(-1)?.error,
   });
 }
@@ -80,8 +86,14 @@ export function issuerUnreachable(cause: IssuerError): SluiceError {
 export function advertisedAddressUnreachable(broker: number, error: unknown): unknown {
   if (!(error instanceof SluiceError) || error.code !== 'BROKER_UNREACHABLE') return error;
   const { code, message, retriable, cause } = error;
-  const remedy = `Broker ${broker} advertises this address (advertised.listeners). Check that the broker is running and that this machine can reach the address.`;
+  const remedy = isOfOtherCluster(error)
+    ? OTHER_CLUSTER_REMEDY
+    : `Broker ${broker} advertises this address (advertised.listeners). Check that the broker is running and that this machine can reach the address.`;
   return new SluiceError(code, message, { retriable, cause, remedy });
+}
+
+function isOfOtherCluster(error: unknown): boolean {
+  return error instanceof WrongPeerError && error.resolvedCluster !== undefined;
 }
 
 function inBrackets(reason: string | undefined): string {

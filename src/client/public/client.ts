@@ -73,7 +73,10 @@ export class Client implements AsyncDisposable {
    */
   constructor(options: ClientOptions) {
     const { brokers, ...clusterOptions } = checked('options', options, anObject);
-    this.#cluster = new Cluster({ ...clusterOptions, bootstrapServers: brokers }, dependenciesFor(options));
+    this.#cluster = new Cluster(
+      { ...clusterOptions, bootstrapServers: brokers, keepsFirstCluster: true },
+      dependenciesFor(options),
+    );
     const hasConnected = (): boolean => this.#cluster.brokers.length > 0;
     this.#cluster.onRetry = connectionWarning(this.#cluster.dependencies.clock, hasConnected, this.#cluster.log.warn);
     this.#cluster.logOutages(true);

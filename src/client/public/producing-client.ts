@@ -22,7 +22,7 @@ export class ProducingClient implements AsyncDisposable {
    */
   constructor(options: ClientOptions) {
     const { brokers, ...clusterOptions } = checked('options', options, anObject);
-    this.#cluster = new Cluster({ ...clusterOptions, bootstrapServers: brokers });
+    this.#cluster = new Cluster({ ...clusterOptions, bootstrapServers: brokers, keepsFirstCluster: true });
     const hasConnected = (): boolean => this.#cluster.brokers.length > 0;
     this.#cluster.onRetry = connectionWarning(this.#cluster.dependencies.clock, hasConnected, this.#cluster.log.warn);
     this.#cluster.logOutages(true);

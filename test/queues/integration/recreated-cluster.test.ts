@@ -10,7 +10,11 @@ const PATIENCE = { timeoutMs: 60_000 };
 async function startService(context, options) {
   let broker = await startBroker();
   const warnings = [];
-  const client = new Client({ brokers: broker.bootstrapServers, logger: { warn: (line) => warnings.push(line) } });
+  const client = new Client({
+    brokers: broker.bootstrapServers,
+    clusterId: 'any',
+    logger: { warn: (line) => warnings.push(line) },
+  });
   context.after(() => client.close({ timeoutMs: 0 }).finally(() => broker.close()));
   const queue = client.queue('emails', options);
   const attempts = [];

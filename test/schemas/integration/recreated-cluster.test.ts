@@ -8,7 +8,7 @@ const recordWith = (name: string) => ({ type: 'record', name: 'Entry', fields: [
 test('a producer and a consumer use the schema IDs of the new cluster', async (context) => {
   const { mock } = context.mock.method(process, 'emitWarning', () => undefined);
   const first = await startBroker({ schemaRegistry: true });
-  const client = new Client({ brokers: first.bootstrapServers });
+  const client = new Client({ brokers: first.bootstrapServers, clusterId: 'any' });
   const producer = client.producer({ value: avro({ schema: recordWith('order') }) });
   await producer.send({ topic: 'orders', value: { order: 'lost' } });
   const records = client

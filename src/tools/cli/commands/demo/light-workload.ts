@@ -19,7 +19,7 @@ const MAX_DRAIN_MS = 1000;
 
 /** Resolves after the signal, or after an error such as the deletion of its topic. */
 export async function runLightWorkload(brokers: string, names: DemoNames, signal: AbortSignal): Promise<void> {
-  await using client = withoutOutageLog(new Client({ brokers, clientId: 'sluice-demo' }));
+  await using client = withoutOutageLog(new Client({ brokers, clientId: 'sluice-demo', clusterId: 'any' }));
   try {
     await Promise.all([streamClicks(client, names, signal), finishJobs(client, names.queue, signal)]);
   } catch (error) {

@@ -10,7 +10,12 @@ const HOUR_MS = 3_600_000;
 
 export async function runQueueDemo(brokers: string, name: string, signal: AbortSignal): Promise<void> {
   // The demo itself reports the job that dies.
-  await using client = new Client({ brokers, clientId: 'sluice-demo', logger: { warn: () => undefined } });
+  await using client = new Client({
+    brokers,
+    clientId: 'sluice-demo',
+    clusterId: 'any',
+    logger: { warn: () => undefined },
+  });
   const queue = client.queue<{ to: string }>(name);
   const welcome = (user: string) => ({ id: `welcome-${user}`, name: 'welcome', value: { to: `${user}@example.com` } });
   await queue.addAll(['nobody', 'busy', 'grace', 'ada'].map(welcome));

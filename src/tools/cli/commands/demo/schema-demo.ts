@@ -22,7 +22,7 @@ const SCHEMA = {
 
 /** Throws DEMO_FAILED if the topic accepts a record without a schema. */
 export async function runSchemaDemo(brokers: string, topic: string, signal: AbortSignal): Promise<void> {
-  await using client = withoutOutageLog(new Client({ brokers, clientId: 'sluice-demo' }));
+  await using client = withoutOutageLog(new Client({ brokers, clientId: 'sluice-demo', clusterId: 'any' }));
   const admin = client.admin();
   await admin.createTopic({ name: topic, configs: { 'sluice.value.schema.payload.validation': 'true' } }, { signal });
   const producer = client.producer({ key: string, value: avro({ schema: SCHEMA }) });
