@@ -1,7 +1,7 @@
 /** Reads whole topics of a test cluster. */
 
 import { anObject, checked, checkOptions, oneOf, text, wholeNumber } from '../client/base/arguments.ts';
-import { type Deserializer, deserializer, string } from '../client/base/serializers.ts';
+import { type Deserializer, deserializer, lenientString } from '../client/base/serializers.ts';
 import { knownOptions } from '../client/base/unknown-options.ts';
 import type { Isolation } from '../client/cluster/list-offsets.ts';
 import { ReceivedRecord } from '../client/consumer/delivery/received-record.ts';
@@ -47,7 +47,7 @@ async function read<K, V>(
   reading: { readonly isolation: Isolation; readonly signal?: AbortSignal },
 ): Promise<ReceivedRecord<K, V>[]> {
   // Without a deserializer, the type is `string`.
-  const asText = string as Deserializer<unknown>;
+  const asText = lenientString as Deserializer<unknown>;
   const key = deserializers.key ?? (asText as Deserializer<K>);
   const value = deserializers.value ?? (asText as Deserializer<V>);
   const records: ReceivedRecord<K, V>[] = [];

@@ -9,6 +9,14 @@ function parse(content: string | Buffer): unknown {
   return parseJsonBytes(bytes, 1, bytes.length - 1);
 }
 
+class Money {
+  readonly #cents = 1990;
+
+  get cents(): number {
+    return this.#cents;
+  }
+}
+
 const LOSSY: readonly unknown[] = [
   Number.NaN,
   Infinity,
@@ -23,6 +31,8 @@ const LOSSY: readonly unknown[] = [
   new DOMException('failed'),
   Promise.resolve(1),
   /a/,
+  new Money(),
+  new (class extends Money {})(),
   new ArrayBuffer(1),
   10n ** 1000n,
   { toJSON: () => new Set() },
@@ -127,13 +137,26 @@ test('damaged text with a large integer is accepted exactly if JSON.parse accept
 });
 
 test('only integer literals become bigints, up to 1000 digits', () => {
-  const decimals = '0.1234567890123456789,1234567890123456789.0,1234567890123456789e0,1e1234567890123456789,-0';
+  const decimals =
+    '0.1234567890123456789,1234567890123456789.01,1234567890123456789.0e1,1234567890123456789e0,1e1234567890123456789,-0';
   assert.deepEqual(parse(`[9007199254740993,${decimals}]`), [9007199254740993n, ...JSON.parse(`[${decimals}]`)]);
   assert.deepEqual(parse(stringifyJson([5n, 1790000000000000300n])), [5, 1790000000000000300]);
   assert.equal(parse(stringifyJson(1n - 10n ** 1000n)), 1n - 10n ** 1000n);
   assert.throws(() => parse('9'.repeat(1001)), /more than 1000 digits/);
   assert.equal(parse(`" ${'9'.repeat(1001)} "`), ` ${'9'.repeat(1001)} `);
   assert.deepEqual(Object.keys(parse('{"__proto__":{"id":1234567890123456789}}') as object), ['__proto__']);
+});
+
+test('an integer with a fraction of zeros keeps its digits', () => {
+  assert.equal(parse('1234567890123456789.00'), 1234567890123456789n);
+  const numbers = parse('[-1234567890123456789.0, 1790000000000000300.00, 5.00, -0.0]');
+  assert.deepEqual(numbers, [-1234567890123456789n, 1790000000000000300, 5, -0]);
+});
+
+test('an instance with getters is written if it has a toJSON method or a property, and so is an empty instance', () => {
+  const converted = Object.assign(new Money(), { toJSON: () => 1990 });
+  const values = [converted, Object.assign(new Money(), { id: 1 }), new (class {})(), runInNewContext('({})'), {}, 1n];
+  assert.equal(stringifyJson(values), '[1990,{"id":1},{},{},{},1]');
 });
 
 test('invalid UTF-8 is an error', () => {

@@ -2,10 +2,11 @@
  * The codec of `json()` and of job results. It rejects what `JSON.stringify` and `JSON.parse` would change silently, and keeps the
  * digits of large integers. Both directions leave ordinary values to the built-in functions after a quick scan.
  */
-import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
 import { clipText } from '../../common/base/text/clip-text.ts';
 import { parseExactJson } from '../../common/schemas/exact-json.ts';
+import { hasOnlyGetters, ONLY_GETTERS } from '../../common/schemas/opaque-objects.ts';
+import { decodeUtf8 } from './decode-utf8.ts';
 
 /** Converting digits to a bigint takes superlinear time. */
 const MAX_INTEGER_DIGITS = 1000;
@@ -21,6 +22,9 @@ const LOSSY_TYPES: ReadonlySet<string> = new Set(['Map', 'Set', 'Error', 'Promis
 const KEPT_TYPES: ReadonlySet<string> = new Set(['Object', 'Array', 'String', 'Number', 'Boolean']);
 /** A string that consists of a UUID and an integer. */
 const MARKED_INTEGER = /"([\da-f-]{36})(-?\d+)"/g;
+/** Databases print an integer in a decimal column with this suffix. */
+const ZERO_FRACTION = /\.0+$/;
+const INTEGER_END = /(?:\.0+)?(?:[,\]}\s]|$)/y;
 
 type Members = Readonly<Record<string, unknown>>;
 
@@ -55,7 +59,7 @@ function convert(value: unknown, name: string | number, depth: number, scan: Sca
     if (!isInvalidDate) return { toJSON: () => result };
   } else if (toJSON !== undefined) scan.isOrdinary = false;
   else if (Array.isArray(value)) return convertArray(value, depth + 1, scan);
-  else if (value.constructor === Object || typeOf(value) === 'Object')
+  else if (value.constructor === Object || (typeOf(value) === 'Object' && !hasOnlyGetters(value)))
     return convertMembers(value as Members, depth + 1, scan);
   else scan.isOrdinary = false;
   return value;
@@ -124,6 +128,7 @@ function lossOf(value: unknown): string | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   const type = typeOf(value);
   if (type === 'Number') return lossOf(Number(value));
+  if (type === 'Object' && hasOnlyGetters(value)) return ONLY_GETTERS;
   if (KEPT_TYPES.has(type) || ArrayBuffer.isView(value)) return undefined;
   // Other built-in types, such as RegExp and Blob, would be written as {}.
   return LOSSY_TYPES.has(type) || Object.keys(value).length === 0 ? `this ${type}` : undefined;
@@ -138,12 +143,12 @@ function typeOf(value: object): string {
 
 /** Parses the bytes from `start` to `end`. Throws if they are not JSON in UTF-8. */
 export function parseJsonBytes(bytes: Buffer, start: number, end: number): unknown {
-  const text = bytes.toString('utf8', start, end);
-  if (text.includes('\ufffd') && !isUtf8(bytes.subarray(start, end))) throw new TypeError('it is not valid UTF-8');
+  const text = decodeUtf8(bytes, start, end);
+  if (text === undefined) throw new TypeError('it is not valid UTF-8');
   return parseJsonText(text);
 }
 
-/** An integer is a bigint if a number would not print the same digits. */
+/** An integer, even one that ends in `.00`, is a bigint if a number would not print the same digits. */
 export function parseJsonText(text: string): unknown {
   return mayHaveBigint(text) ? parseExactJson(text, { number: numberOrBigint }) : JSON.parse(text);
 }
@@ -156,16 +161,17 @@ export function parseWithoutBigints(text: string): unknown {
   if (!mayHaveBigint(text)) return undefined;
   const number = (literal: string): number => {
     const rounded = Number(literal);
-    const hasExponent = Math.abs(rounded) >= FIRST_WITH_EXPONENT && isBigint(literal);
+    const hasExponent = Math.abs(rounded) >= FIRST_WITH_EXPONENT && isBigint(literal.replace(ZERO_FRACTION, ''));
     return hasExponent ? Math.sign(rounded) * Number.MAX_SAFE_INTEGER : rounded;
   };
   return parseExactJson(text, { number });
 }
 
 function numberOrBigint(literal: string): number | bigint {
-  if (!isBigint(literal)) return Number(literal);
-  if (isTooLong(literal)) throw new RangeError(`it has an integer of more than ${MAX_INTEGER_DIGITS} digits`);
-  return BigInt(literal);
+  const digits = literal.replace(ZERO_FRACTION, '');
+  if (!isBigint(digits)) return Number(literal);
+  if (isTooLong(digits)) throw new RangeError(`it has an integer of more than ${MAX_INTEGER_DIGITS} digits`);
+  return BigInt(digits);
 }
 
 function isBigint(literal: string): boolean {
@@ -189,10 +195,15 @@ function mayHaveBigint(text: string): boolean {
     while (at < text.length && isDigit(text.charCodeAt(at))) at++;
     if (at - start < MIN_UNSAFE_DIGITS) continue;
     // Fractions and IDs in strings are common, and need no exact parser.
-    const isLiteral = /^[-:,[\s]?$/.test(text.charAt(start - 1)) && /^[,\]}\s]?$/.test(text.charAt(at));
+    const isLiteral = /^[-:,[\s]?$/.test(text.charAt(start - 1)) && endsInteger(text, at);
     if (isLiteral && isBigint(text.slice(start, at))) return true;
   }
   return false;
+}
+
+function endsInteger(text: string, at: number): boolean {
+  INTEGER_END.lastIndex = at;
+  return INTEGER_END.test(text);
 }
 
 function isDigit(code: number): boolean {

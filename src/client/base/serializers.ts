@@ -5,6 +5,7 @@ import type { SluiceErrorCode } from '../../common/base/error-codes.ts';
 import { messageOf, SluiceError } from '../../common/base/errors.ts';
 import type { RecordHeader } from '../../common/records/reader.ts';
 import { type Check, callback, checked, fields } from './arguments.ts';
+import { decodeUtf8 } from './decode-utf8.ts';
 import { parseJsonBytes, parseJsonText, parseWithoutBigints, stringifyJson } from './json-text.ts';
 import { isStandardSchema, parseWith, type StandardSchema, writeChecked } from './standard-schema.ts';
 import type { SchemaInput, SchemaOutput } from './standard-types.ts';
@@ -36,8 +37,23 @@ export interface HeaderDeserializer<T> extends Deserializer<T> {
 /** A serializer and a deserializer in one, for producers and consumers. Producers take `Input`, and consumers get `T`. */
 export interface Serde<T, Input = T> extends Serializer<Input>, Deserializer<T> {}
 
-/** UTF-8 text. */
+/** UTF-8 text. Rejects what would become U+FFFD and so merge different keys: invalid bytes, and a lone surrogate in a key. */
 export const string: Readonly<Serde<string>> = Object.freeze({
+  serialize(content: string, place?: ContentPlace) {
+    if (place?.part !== 'key' || typeof content !== 'string' || content.isWellFormed()) return content;
+    throw new TypeError('it has a lone surrogate, which UTF-8 cannot hold. To replace it, call toWellFormed()');
+  },
+  deserialize(bytes: Buffer) {
+    const text = decodeUtf8(bytes, 0, bytes.length);
+    if (text !== undefined) return text;
+    throw new TypeError(
+      'it is not valid UTF-8. Use buffer for binary data. To replace invalid bytes, use { deserialize: (bytes) => bytes.toString() }',
+    );
+  },
+});
+
+/** Like `string`, but replaces invalid text with U+FFFD. For queues and tools. */
+export const lenientString: Readonly<Serde<string>> = Object.freeze({
   serialize: (content: string) => content,
   deserialize: (bytes: Buffer) => bytes.toString('utf8'),
 });

@@ -38,6 +38,17 @@ export function parseWith(schema: StandardSchema, value: unknown, note = ''): un
   throw Object.assign(new Error(`${['$', ...steps].join('.')}: ${message}${others}${note}`), { issues });
 }
 
+export function acceptedBy(schema: StandardSchema): (value: unknown) => boolean {
+  return (value) => {
+    try {
+      parseWith(schema, value);
+      return true;
+    } catch {
+      return false;
+    }
+  };
+}
+
 /** Returns the result of `write` if the schema accepts both the value and what a consumer will `read` back. */
 export function writeChecked<Written>(
   schema: StandardSchema,

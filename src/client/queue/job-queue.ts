@@ -11,7 +11,7 @@ import { describeError } from '../base/describe-error.ts';
 import { describeFailure } from '../base/describe-failure.ts';
 import { clientClosed, queueClosed } from '../base/errors.ts';
 import { type Finding, type Health, toHealth } from '../base/health.ts';
-import { json, type Serde, string } from '../base/serializers.ts';
+import { json, lenientString, type Serde, string } from '../base/serializers.ts';
 import { type Closable, Shutdown } from '../base/shutdown.ts';
 import { type ClusterReset, clusterResets } from '../base/test-channels.ts';
 import { withJson } from '../base/with-json.ts';
@@ -88,14 +88,15 @@ export class JobQueue<V, R = unknown> {
     this.#cluster = cluster;
     this.#name = name;
     this.#options = options;
-    this.#serde = options.value ?? json();
+    this.#serde =
+      (options.value as unknown) === string ? (lenientString as Serde<unknown> as Serde<V>) : (options.value ?? json());
     this.#setup = this.#newSetup();
     this.#generation = cluster.generation;
     const producing = {
       lingerMs: 0,
       ...options.producer,
       createTopics: false,
-      key: string,
+      key: lenientString,
       value: snapshotSerializer(this.#serde),
     };
     this.#producer = new Producer(
@@ -287,7 +288,7 @@ export class JobQueue<V, R = unknown> {
       topic: this.#name,
       groupId: this.#options.groupId ?? this.#name,
       attempts: this.#setup.attempts,
-      deserializers: { key: string, value: this.#serde },
+      deserializers: { key: lenientString, value: this.#serde },
       handler,
       isSettingUp: () => {
         this.#setUpIfDue();
@@ -332,7 +333,7 @@ export class JobQueue<V, R = unknown> {
 
   async get(id: string): Promise<JobInfo<V, R> | undefined> {
     checked('id', id, shortText);
-    return this.#asQueue('get', () => getJob(this.#leaders, { key: string, value: this.#serde }, id));
+    return this.#asQueue('get', () => getJob(this.#leaders, { key: lenientString, value: this.#serde }, id));
   }
 
   async cancel(id: string): Promise<boolean> {
@@ -351,7 +352,7 @@ export class JobQueue<V, R = unknown> {
 
   async list(options: ListJobsOptions): Promise<JobPage<V, R>> {
     checkListOptions(options);
-    return this.#asQueue('list', () => listJobs(this.#leaders, { key: string, value: this.#serde }, options));
+    return this.#asQueue('list', () => listJobs(this.#leaders, { key: lenientString, value: this.#serde }, options));
   }
 
   async result(id: string, options: ResultOptions = {}): Promise<R> {

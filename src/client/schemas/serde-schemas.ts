@@ -14,7 +14,7 @@ import { compileRules, type RuleCheck } from '../../common/schemas/rules.ts';
 import type { ClientLog } from '../base/client-log.ts';
 import { asSluiceError, invalidOption } from '../base/errors.ts';
 import type { ContentPlace } from '../base/serializers.ts';
-import { parseWith, type StandardSchema } from '../base/standard-schema.ts';
+import { acceptedBy, parseWith, type StandardSchema } from '../base/standard-schema.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { builtInRegistry, noRegistry } from './built-in-registry.ts';
 import { generatedDecoder, withGeneratedFiles } from './generated-protobuf.ts';
@@ -158,7 +158,7 @@ export class SerdeSchemas {
     const json = schema.parsed instanceof JsonSchema ? schema.parsed : undefined;
     this.#rejectUncheckedPatterns(schema);
     this.#warn(subject, json?.warnings(checkFormats) ?? schema.warnings());
-    const codec = json?.codec({ checkFormats, prefersNumbers: standard !== undefined });
+    const codec = json?.codec({ checkFormats, libraryAccepts: standard && acceptedBy(standard) });
     return new PartEncoder(this.#part, schema, { message, framing, id, guid, codec, ruleSet, skipRules, standard });
   }
 
@@ -273,8 +273,9 @@ export class SerdeSchemas {
   /** Records of a type that the application's schema does not define are decoded with their writer schema. */
   #readingCodec(writer: LoadedSchema, written: SchemaCodec): SchemaCodec {
     const own = this.#own;
+    const { standard } = this.#settings;
     if (writer.parsed instanceof JsonSchema)
-      return writer.parsed.codec({ ...this.#settings, prefersNumbers: this.#settings.standard !== undefined });
+      return writer.parsed.codec({ ...this.#settings, libraryAccepts: standard && acceptedBy(standard) });
     if (own === undefined) return written;
     if (own.parsed.type === 'AVRO') {
       const { subject } = this.#settings;

@@ -5,7 +5,7 @@
 
 import { incompleteResult, readablePartitions } from '../../client/admin/availability.ts';
 import { checked } from '../../client/base/arguments.ts';
-import { type HeaderDeserializer, string } from '../../client/base/serializers.ts';
+import { type HeaderDeserializer, lenientString } from '../../client/base/serializers.ts';
 import type { Cluster } from '../../client/cluster/cluster.ts';
 import { OUTAGE_REMEDY } from '../../client/cluster/silent-brokers.ts';
 import { type FoundDeadLetter, findDeadLetters } from '../../client/queue/admin/dead-letters.ts';
@@ -63,7 +63,7 @@ const WITH_HEADERS: HeaderDeserializer<{ bytes: Buffer; headers: readonly Record
   deserialize: (bytes) => ({ bytes, headers: [] }),
   deserializeWithHeaders: (bytes, headers) => ({ bytes, headers }),
 };
-const DESERIALIZERS = { key: string, value: WITH_HEADERS };
+const DESERIALIZERS = { key: lenientString, value: WITH_HEADERS };
 
 export async function listStoredJobs(queue: NamedQueue, options: ListJobsOptions) {
   checkListOptions(options);

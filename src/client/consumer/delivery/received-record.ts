@@ -8,8 +8,9 @@ import { exactTimestampOf, timestampFields } from '../../../common/base/exact-va
 import type { LeaderEpoch, Timestamp } from '../../../common/base/units.ts';
 import { type RecordHeader, viewHeaders } from '../../../common/records/reader.ts';
 import type { RecordCursor } from '../../../common/records/record-cursor.ts';
+import { decodeUtf8 } from '../../base/decode-utf8.ts';
 import { parseJsonBytes } from '../../base/json-text.ts';
-import { buffer, type Deserializer, deserialized, parseJson, string } from '../../base/serializers.ts';
+import { buffer, type Deserializer, deserialized, lenientString, parseJson, string } from '../../base/serializers.ts';
 import { withoutBigints } from '../../base/with-json.ts';
 import type { FetchedBatch } from '../fetching/fetched-batch.ts';
 
@@ -157,8 +158,9 @@ export class ReceivedRecord<K, V> {
 /** The key or value if it is cheap to get, and valid; otherwise undefined. */
 function cheapContent(by: Deserializer<unknown>, cursor: RecordCursor, at: number, length: number): unknown {
   if (length < 0 || by === buffer) return cursor.view(at, length);
-  if (length > MAX_EAGER_BYTES || (by !== string && by.deserialize !== parseJson)) return undefined;
-  if (by === string) return cursor.bytes.toString('utf8', at, at + length);
+  if (length > MAX_EAGER_BYTES) return undefined;
+  if (by === string || by === lenientString) return decodeUtf8(cursor.bytes, at, at + length);
+  if (by.deserialize !== parseJson) return undefined;
   try {
     return parseJsonBytes(cursor.bytes, at, at + length);
   } catch {

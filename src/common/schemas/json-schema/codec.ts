@@ -8,9 +8,10 @@ import { MAX_VALUE_DEPTH } from '../limits.ts';
 import { ValueError } from '../value-error.ts';
 import type { SchemaGraph } from './build-nodes.ts';
 import { PlainCheck } from './plain-check.ts';
-import { forProgram, fromProgram, type LongNumbers } from './program-values.ts';
+import { forLibrary, forProgram, fromProgram, type LongNumbers } from './program-values.ts';
 import { ALWAYS, type SchemaNode } from './schema-node.ts';
 import { Budget, TooMuchWork, Validator } from './validator.ts';
+import { PATTERN_REMEDY } from './warnings.ts';
 
 /** The step budget for one payload. A step validates one value against one subschema. */
 const BASE_STEPS = 10_000;
@@ -31,11 +32,8 @@ export interface JsonCodecOptions {
   readonly validate?: boolean;
   readonly checkFormats?: boolean;
   readonly longNumbers?: LongNumbers;
-  /**
-   * Whether an integer beyond 2^53 decodes to a number if a double represents it exactly. `z.number()` rejects a
-   * bigint.
-   */
-  readonly prefersNumbers?: boolean;
+  /** Whether the application's validation library accepts a decoded value. See `forLibrary`. */
+  readonly libraryAccepts?: (value: unknown) => boolean;
 }
 
 export class JsonSchemaCodec implements SchemaCodec {
@@ -44,7 +42,7 @@ export class JsonSchemaCodec implements SchemaCodec {
   readonly #baseSteps: number;
   readonly #checksFormats: boolean;
   readonly #longNumbers: LongNumbers;
-  readonly #prefersNumbers: boolean;
+  readonly #libraryAccepts: JsonCodecOptions['libraryAccepts'];
   readonly #plain: PlainCheck;
 
   constructor(graph: SchemaGraph, name: string | undefined, options: JsonCodecOptions) {
@@ -53,7 +51,7 @@ export class JsonSchemaCodec implements SchemaCodec {
     this.#baseSteps = BASE_STEPS + STEPS_PER_NODE * graph.places.length;
     this.#checksFormats = options.checkFormats ?? false;
     this.#longNumbers = options.longNumbers ?? 'fail';
-    this.#prefersNumbers = options.prefersNumbers ?? false;
+    this.#libraryAccepts = options.libraryAccepts;
     this.#plain = new PlainCheck(this.#root, MAX_STEPS, this.#checksFormats);
   }
 
@@ -66,7 +64,8 @@ export class JsonSchemaCodec implements SchemaCodec {
     if (this.#plain.accepts(plain, true)) return plain;
     const value = this.#decode(bytes.subarray(start), exactNumberOf);
     try {
-      return forProgram(value, this.#longNumbers, this.#prefersNumbers);
+      const accepts = this.#libraryAccepts;
+      return accepts ? forLibrary(value, this.#longNumbers, accepts) : forProgram(value, this.#longNumbers);
     } catch (error) {
       throw this.#failed('DESERIALIZATION_FAILED', error);
     }
@@ -97,7 +96,7 @@ export class JsonSchemaCodec implements SchemaCodec {
     }
     if (this.#plain.accepts(json)) return JSON.stringify(json);
     const text = stringifyExactJson(json);
-    const problem = this.check(Buffer.from(text));
+    const { problem } = this.#read(Buffer.from(text), exactNumberOf);
     if (problem !== undefined) throw new SluiceError('SERIALIZATION_FAILED', problem);
     return text;
   }
@@ -112,8 +111,9 @@ export class JsonSchemaCodec implements SchemaCodec {
     return this.encode(value);
   }
 
+  /** Brokers store only what is known to be valid. Readers and a producer's own validation library skip a pattern that cannot run. */
   check(payload: Buffer): string | undefined {
-    return this.#read(payload, exactNumberOf).problem;
+    return this.#read(payload, exactNumberOf, { needsPatterns: true }).problem;
   }
 
   #decode(payload: Buffer, number: (text: string) => JsonValue): JsonValue {
@@ -122,11 +122,15 @@ export class JsonSchemaCodec implements SchemaCodec {
     return value!;
   }
 
-  #read(payload: Buffer, number: (text: string) => JsonValue): { value?: JsonValue; problem?: string } {
+  #read(
+    payload: Buffer,
+    number: (text: string) => JsonValue,
+    { needsPatterns = false } = {},
+  ): { value?: JsonValue; problem?: string } {
     if (!isUtf8(payload)) return { problem: 'The payload is not text in UTF-8' };
     try {
       const value = parseExactJson(payload.toString(), { number, maxDepth: MAX_VALUE_DEPTH });
-      return { value, problem: this.#problemOf(value, payload.length) };
+      return { value, problem: this.#problemOf(value, payload.length, needsPatterns) };
     } catch (error) {
       if (error instanceof SyntaxError) return { problem: `The payload is not valid JSON: ${error.message}` };
       if (!(error instanceof TooMuchWork || error instanceof RangeError)) throw error;
@@ -134,15 +138,17 @@ export class JsonSchemaCodec implements SchemaCodec {
     }
   }
 
-  #problemOf(value: JsonValue, bytes: number): string | undefined {
+  #problemOf(value: JsonValue, bytes: number, needsPatterns: boolean): string | undefined {
     const root = this.#root;
     const budget = new Budget(Math.min(MAX_STEPS, this.#baseSteps + STEPS_PER_BYTE * bytes));
     const validator = new Validator(budget, true, this.#checksFormats);
     const failure = validator.check(root, value);
+    const { guessed } = validator;
+    if (guessed !== undefined && needsPatterns)
+      return `The schema's pattern ${clipText(guessed.source)} applies to the value, but cannot be enforced. ${PATTERN_REMEDY}`;
     if (failure === undefined) return undefined;
     // Inside `not` or `oneOf`, assuming that a pattern matches can reject a valid value.
-    if (validator.hasGuessed && new Validator(budget, false, this.#checksFormats).check(root, value) === undefined)
-      return undefined;
+    if (guessed && new Validator(budget, false, this.#checksFormats).check(root, value) === undefined) return undefined;
     return `${clipText((this.name ?? '$') + failure.path)} ${failure.problem()}`;
   }
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { atDepth, fc } from '../../base/random-tests.test-support.ts';
+import { Decimal } from '../decimal.ts';
 import { jsonSchemaFormat } from './json-schema.ts';
 
 const parse = (schema: object) => jsonSchemaFormat.parse({ text: JSON.stringify(schema) });
@@ -83,6 +84,7 @@ const LOSSY = [
   new Date(Number.NaN),
   [undefined],
   /a/,
+  Object.create(Object.defineProperty({}, 'cents', { get: () => 1990 })),
   new Uint8Array(1),
 ];
 const closed = (properties: object) => ({ type: 'object', properties, additionalProperties: false });
@@ -117,9 +119,9 @@ function shapes(depth: number): fc.Arbitrary<Shape> {
   );
 }
 
-/** JSON does not distinguish 1 from 1n. */
+/** JSON does not distinguish 1 from 1n. A number stands for the digits that it prints. */
 function comparable(value: unknown): unknown {
-  if (Number.isInteger(value) && !Object.is(value, -0)) return BigInt(value as number);
+  if (Number.isInteger(value) && !Object.is(value, -0)) return Decimal.of(value as number).toBigInt();
   if (typeof value !== 'object' || value === null) return value;
   return [Array.isArray(value), Object.entries(value).map(([name, part]) => [name, comparable(part)])];
 }
@@ -141,4 +143,39 @@ test("values round-trip through a schema and its next version, or serialization 
     }
   });
   fc.assert(property, { numRuns: atDepth({ quick: 60, thorough: 5000 }) });
+});
+
+test('a number beyond 2^53 is written with the digits that it prints', () => {
+  const ids = [1790000000000000300, 2 ** 60, 1e21];
+  assert.equal(
+    String(
+      parse({ items: { type: 'integer' } })
+        .codec()
+        .encode(ids),
+    ),
+    JSON.stringify(ids),
+  );
+});
+
+test('a validation library gets an integer as a number that could change its digits only if it rejects the bigint', () => {
+  const payload = Buffer.from('[1000000000000000000,1790000000000000256,1790000000000000300,1790000000000000301]');
+  const decode = (isAccepted: boolean) =>
+    parse({})
+      .codec({ libraryAccepts: () => isAccepted })
+      .decode(payload);
+  assert.deepEqual(decode(true), [1e18, 1790000000000000256n, 1790000000000000300n, 1790000000000000301n]);
+  assert.deepEqual(decode(false), [1e18, 1790000000000000300, 1790000000000000300, 1790000000000000301n]);
+});
+
+test('a broker rejects a value to which an unenforceable pattern applies, but readers and writers skip the pattern', () => {
+  const pattern = '^user-(?!admin$)[a-z]+$';
+  for (const rule of [{ pattern }, { not: { pattern } }, { oneOf: [{ pattern }, NUMBER] }]) {
+    const codec = parse({ properties: { name: rule } }).codec();
+    const payload = codec.encode({ name: 'user-admin', id: 2n ** 60n });
+    assert.deepEqual(codec.decode(payload), { name: 'user-admin', id: 2n ** 60n });
+    assert.ok(codec.check(payload)!.includes(pattern));
+    assert.equal(codec.check(Buffer.from('{"other":"user-admin"}')), undefined);
+  }
+  const byName = parse({ patternProperties: { [pattern]: NUMBER } }).codec();
+  assert.ok(byName.check(Buffer.from('{"a":1}'))!.includes(pattern));
 });

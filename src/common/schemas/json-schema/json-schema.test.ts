@@ -120,14 +120,16 @@ test('a value that does not match is rejected with the name of the field', () =>
   for (const text of ['', '{', '['.repeat(100_000)]) assert.match(codec.check(Buffer.from(text))!, /not valid JSON/);
 });
 
-test('patterns run in linear time, and patterns that RE2 cannot run reject nothing', () => {
+test('patterns run in linear time, and only brokers fail on patterns that RE2 cannot run', () => {
   separates({ pattern: '^(a+)+$' }, '"aa"', `"${'a'.repeat(10_000)}!"`);
   separates({ pattern: '^(?!\\.)(?!.*\\.\\.)(?=.*\\d)[a-z.\\d]+$' }, '"a.1"', '"a..1"');
   separates({ pattern: '^[\\s\\u00e9]\\s\\p{L}(?<!x)[^]$' }, '"é\u00a0ü\\n"', '"é xa"');
   separates({ pattern: '^\\p{Letter}\\p{Script=Greek}$' }, '"éα"', '"éa"');
   for (const pattern of ['(?i)[a-\\uffff]!', 'a(?=b)', '(a)\\1', '^(?=a)b|c', '^(ab){2000}$']) {
-    assert.equal(problemOf({ pattern }, '"x"'), undefined, pattern);
-    assert.equal(problemOf({ not: { pattern } }, '"x"'), undefined, pattern);
+    for (const schema of [{ pattern }, { not: { pattern } }]) {
+      assert.equal(parse(schema).codec().decode(Buffer.from('"x"')), 'x', pattern);
+      assert.match(problemOf(schema, '"x"')!, /cannot be enforced/, pattern);
+    }
   }
 });
 

@@ -3,7 +3,7 @@ import { types } from 'node:util';
 import { clipText } from '../../base/text/clip-text.ts';
 import { ExactNumber, isJsonObject, type JsonValue, setProperty, significantDigits } from '../exact-json.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
-import { opaqueTypeOf } from '../opaque-objects.ts';
+import { hasOnlyGetters, ONLY_GETTERS, opaqueTypeOf } from '../opaque-objects.ts';
 import { ValueError } from '../value-error.ts';
 import { propertyStep } from './values.ts';
 
@@ -14,8 +14,6 @@ export type LongNumbers = 'fail' | 'round' | 'string';
 const DOUBLE_DIGITS = 17;
 /** The limit of `toPrecision`. */
 const MAX_PRECISION = 100;
-/** From this magnitude on, JavaScript prints an exponent, which readers parse as a double again. */
-const FIRST_WITH_EXPONENT = 1e21;
 /** Types whose content is not in their properties. */
 const OPAQUE_TYPES = [
   types.isAnyArrayBuffer,
@@ -29,15 +27,13 @@ const OPAQUE_TYPES = [
 export function fromProgram(value: unknown, depth = 0): JsonValue {
   if (typeof value === 'string' || typeof value === 'boolean' || typeof value === 'bigint') return value;
   if (value === null || value instanceof ExactNumber) return value;
-  if (typeof value === 'number' && Number.isFinite(value)) {
-    // JavaScript prints 2 ** 60 with trailing zeros, which is a different integer.
-    return Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) < FIRST_WITH_EXPONENT ? BigInt(value) : value;
-  }
+  if (typeof value === 'number' && Number.isFinite(value)) return value;
   if (typeof value !== 'object') throw ValueError.expected('a value that JSON can hold', value);
   if (depth >= MAX_VALUE_DEPTH) throw new ValueError('the value is circular or nested too deeply');
   if (value instanceof Date && Number.isNaN(value.getTime())) throw new ValueError('the Date is invalid');
   if ('toJSON' in value && typeof value.toJSON === 'function') return fromProgram(value.toJSON(), depth + 1);
   const isPlain = Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype;
+  if (!isPlain && hasOnlyGetters(value)) throw new ValueError(`JSON cannot hold ${ONLY_GETTERS}; convert it first`);
   if (!isPlain && (Symbol.iterator in value || opaqueTypeOf(value) || OPAQUE_TYPES.some((is) => is(value)))) {
     throw new ValueError(
       `JSON cannot hold this ${value.constructor.name}; convert it to an object, an array or a string`,
@@ -46,14 +42,42 @@ export function fromProgram(value: unknown, depth = 0): JsonValue {
   return mapParts(value, (part) => fromProgram(part, depth + 1));
 }
 
-export function forProgram(value: JsonValue, longNumbers: LongNumbers, prefersNumbers: boolean): JsonValue {
-  if (prefersNumbers && typeof value === 'bigint' && isDouble(value)) return Number(value);
+/** `isNumber` selects the integers beyond 2^53 that become numbers instead of bigints. */
+export function forProgram(
+  value: JsonValue,
+  longNumbers: LongNumbers,
+  isNumber?: (integer: bigint) => boolean,
+): JsonValue {
+  if (typeof value === 'bigint' && isNumber?.(value)) return Number(value);
   if (Array.isArray(value) || isJsonObject(value))
-    return mapParts(value, (part) => forProgram(part as JsonValue, longNumbers, prefersNumbers));
+    return mapParts(value, (part) => forProgram(part as JsonValue, longNumbers, isNumber));
   if (!(value instanceof ExactNumber)) return value;
   if (longNumbers === 'string') return value.text;
   if (longNumbers === 'round' || isPrintedDouble(value.text)) return Number(value.text);
   throw new ValueError(`a number cannot hold ${clipText(value.text)}; set longNumbers to 'string' or 'round'`);
+}
+
+/**
+ * Like `forProgram`, for a validation library, where `z.number()` rejects a bigint. A number beyond 2^53 has two sets of digits: those
+ * that it prints, and its binary value. If the stored integer is only one of them, the number would change in a later conversion, so
+ * the application gets it only if its schema rejects the bigint.
+ */
+export function forLibrary(
+  value: JsonValue,
+  longNumbers: LongNumbers,
+  accepts: (value: unknown) => boolean,
+): JsonValue {
+  let isAmbiguous = false;
+  const exact = forProgram(value, longNumbers, (integer) => {
+    isAmbiguous ||= isDouble(integer) !== isPrinted(integer);
+    return isDouble(integer) && isPrinted(integer);
+  });
+  if (!isAmbiguous || accepts(exact)) return exact;
+  return forProgram(value, longNumbers, (integer) => isDouble(integer) || isPrinted(integer));
+}
+
+function isPrinted(integer: bigint): boolean {
+  return String(Number(integer)) === String(integer);
 }
 
 function isDouble(integer: bigint): boolean {

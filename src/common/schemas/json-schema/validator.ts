@@ -54,8 +54,8 @@ export interface Failure {
 type Evaluated = Set<string | number>;
 
 export class Validator {
-  /** Whether a result depends on a pattern that cannot be evaluated. */
-  hasGuessed = false;
+  /** The first pattern that was applied but cannot be evaluated. */
+  guessed: Pattern | undefined;
   readonly #budget: Budget;
   readonly #guess: boolean;
   readonly #checksFormats: boolean;
@@ -254,7 +254,7 @@ export class Validator {
 
   #matches(pattern: Pattern, text: string): boolean {
     const result = this.#budget.test(pattern, text);
-    if (result === undefined) this.hasGuessed = true;
+    if (result === undefined) this.guessed ??= pattern;
     return result ?? this.#guess;
   }
 

@@ -31,7 +31,9 @@ export function warningsOf(graph: SchemaGraph, checksFormats: boolean): string[]
   const { places, ignored } = graph;
   const lines = [...ignored];
   for (const { path, source } of uncheckedPatternsOf(graph))
-    lines.push(`${clipText(path)}: the pattern ${clipText(source)} is not checked. ${PATTERN_REMEDY}`);
+    lines.push(
+      `${clipText(path)}: the pattern ${clipText(source)} is not checked, so topics that validate payloads reject the values that it applies to. ${PATTERN_REMEDY}`,
+    );
   for (const { node, path } of places) {
     if (checksFormats && node.format !== undefined && !STRING_FORMATS.has(node.format)) {
       lines.push(`${clipText(path)}: the format ${clipText(node.format)} is not checked. Add a pattern or bounds.`);

@@ -63,7 +63,7 @@ class Comparison implements Comparer {
   accepts(schema: SchemaNode, value: JsonValue): boolean | undefined {
     const validator = new Validator(this.budget);
     const failure = validator.check(schema, value);
-    return validator.hasGuessed ? undefined : failure === undefined;
+    return validator.guessed ? undefined : failure === undefined;
   }
 
   compare(reader: SchemaNode, written: Written): readonly Finding[] {
