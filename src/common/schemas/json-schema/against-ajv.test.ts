@@ -116,7 +116,10 @@ for (const [draft, Oracle] of [
 ] as const) {
   test(`results for generated ${draft} schemas agree with ${Oracle ? 'ajv' : 'payload validation'}`, () => {
     const [isLatest, hasOracle] = [Oracle !== Ajv, Oracle !== undefined];
-    const samples = fc.sample(values(2), 250).map((value) => ({ value, payload: Buffer.from(JSON.stringify(value)) }));
+    const samples = Array.from(fc.sample(values(2), 250), (value) => ({
+      value,
+      payload: Buffer.from(JSON.stringify(value)),
+    }));
     const judge = (schema: unknown) => {
       const $schema = `https://json-schema.org/${draft}/schema`;
       const parsed = jsonSchemaFormat.parse({
