@@ -35,6 +35,7 @@ import {
   type TopicInfo,
 } from './metadata-cache.ts';
 import { rememberCluster, WrongPeerError, withClusterIdHint } from './peer-check.ts';
+import { PendingOutput } from './pending-output.ts';
 import { retryInTime } from './retry.ts';
 import { judgeConnectFailure, lookupError } from './retry-policy.ts';
 import { traceMetadata } from './trace-metadata.ts';
@@ -99,6 +100,7 @@ export class Cluster implements AsyncDisposable {
   readonly metadataContact = new Contact();
   /** Called after the client has moved to another cluster. */
   readonly changeListeners = new Set<() => void>();
+  readonly output = new PendingOutput();
   #outages: OutageLog | undefined;
   #hasMetadata = false;
   readonly #pool: ConnectionPool;

@@ -26,10 +26,11 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { CommittedOffset, OffsetToCommit } from '../cluster/committed-offsets.ts';
 import { CoordinatorLink } from '../cluster/coordinator-link.ts';
 import { listOffsetsAt } from '../cluster/list-offsets.ts';
+import type { OutputDependent } from '../cluster/pending-output.ts';
 import type { ConsumedOffsets, TransactionalConsumer } from '../cluster/transactional-consumer.ts';
 import type { AssignedPartition } from './assignment/assigned-partition.ts';
 import { AssignedPartitions } from './assignment/assigned-partitions.ts';
-import { AssignmentManager } from './assignment/assignment-manager.ts';
+import { AssignmentManager, callbackFailed } from './assignment/assignment-manager.ts';
 import { InitialPartitions } from './assignment/initial-partitions.ts';
 import { StandaloneAssignment } from './assignment/standalone-assignment.ts';
 import { GroupStart } from './commits/group-start.ts';
@@ -116,6 +117,8 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   #hasJoined = false;
   /** Whether it has found the start offsets of its first assignment. */
   #hasPositions = false;
+  /** Whether `health` has reported it as ready. After that, a missing topic must not fail the probes of every instance. */
+  #hasBeenReady = false;
   /** Why no loop is currently consuming. Undefined while one is. */
   #loopEnd: string | undefined;
   /** What `batches` returns next, within a transaction of `process`. */
@@ -178,11 +181,23 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
       throw usageError('NO_GROUP', 'groupId is undefined', remedy);
     }
     if (this.#assigned.all.length > 0 && this.#subscription === undefined) throw mixedAssignment();
+    if (this.#options.groupOption !== undefined) this.#requireGroupFor(this.#options.groupOption);
     this.#subscription = subscriptionTo(topics, this.#options.groupProtocol);
     if (!this.#isStopping && this.#failure === undefined) this.#standalone?.follow(this.#subscription);
     const membership = this.#membership;
     if (membership !== undefined)
       void this.#loadInitialPartitions(this.#subscription, () => membership.subscriptionChanged());
+  }
+
+  /** Throws NO_GROUP if the consumer subscribes, and a dead-letter topic suggests that its group is missing by mistake. */
+  allowDeadLetters(): void {
+    if (this.#subscription !== undefined) this.#requireGroupFor('deadLetterTopic');
+  }
+
+  #requireGroupFor(option: string): void {
+    if (this.#link !== undefined || this.#options.onCaughtUp !== undefined) return;
+    const remedy = `Set groupId. To read every record at each start, remove ${option} or set onCaughtUp.`;
+    throw usageError('NO_GROUP', `${option} is set, but groupId is not`, remedy);
   }
 
   /**
@@ -414,7 +429,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
         if (isAtEnd && this.#options.onCaughtUp !== undefined) {
           this.#assigned.removeEnds();
           this.#fetcher.wakeUp();
-          this.#options.onCaughtUp();
+          this.#callOnCaughtUp(this.#options.onCaughtUp);
           continue;
         }
         if (isAtEnd) {
@@ -437,6 +452,20 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     }
   }
 
+  /** The callback is not awaited, but its rejection ends the loop too. */
+  #callOnCaughtUp(onCaughtUp: () => unknown): void {
+    const onError = (cause: unknown): void => {
+      const error = callbackFailed('onCaughtUp', cause);
+      if (this.#isStopping) throw error;
+      this.#fail(error);
+    };
+    try {
+      void Promise.resolve(onCaughtUp()).catch(onError);
+    } catch (cause) {
+      throw callbackFailed('onCaughtUp', cause);
+    }
+  }
+
   #waitingMs(): number {
     if (!this.#delivery.isWaiting) return this.#waitedMs;
     return this.#waitedMs + this.#cluster.dependencies.clock.monotonicMs() - this.#waitingSinceMs;
@@ -454,7 +483,20 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   }
 
   health(stuckAfterMs: number = DEFAULT_STUCK_AFTER_MS): Health {
-    return toHealth(this.#judge(stuckAfterMs), this.#assigned.all.length);
+    const { length } = this.#assigned.all;
+    const health = toHealth(this.#judge(stuckAfterMs), length);
+    if (!health.ok || this.#hasBeenReady) return health;
+    if (this.#options.onCaughtUp !== undefined && this.#assigned.hasEnds)
+      return toHealth(['starting', `onCaughtUp has not run yet: ${health.reason}`], length);
+    this.#hasBeenReady = true;
+    return health;
+  }
+
+  /** Whether the consumer subscribes by name, and none of its topics exists. */
+  #findsNoTopic(): boolean {
+    if (this.#subscription?.kind !== 'topics') return false;
+    const missing = (this.#groupStart ?? this.#standalone)?.missingTopics ?? [];
+    return missing.length > 0 && this.#subscription.topics.every((topic) => missing.includes(topic));
   }
 
   /** Why requests to the coordinator or for a partition are being retried; undefined if none is. */
@@ -521,6 +563,10 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     if (this.#standalone?.isLoading) return 'looking up the subscribed topics';
     this.#noteProgress();
     if (!this.#hasJoined) return `joining group ${this.#link!.key}`;
+    if (!this.#hasBeenReady && this.#findsNoTopic()) {
+      const { missing } = (this.#groupStart ?? this.#standalone)!;
+      return `${missing}. Check the name, create the topic, or set createTopics: true`;
+    }
     return this.#hasPositions ? this.#groupStart?.whyNotReady : 'looking up start offsets';
   }
 
@@ -557,11 +603,22 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     }
     this.#isStarted = true;
     this.#cluster.outages?.watch(this.#stalls);
-    if (this.#options.autoCommit) this.#startBackgroundCommits();
+    if (this.#options.autoCommit) {
+      this.#cluster.output.addConsumer(this.#outputDependent);
+      this.#startBackgroundCommits();
+    }
     if (this.#subscription === undefined) return;
     if (this.#link === undefined) this.#readAlone(this.#subscription);
     else this.#joinGroup(this.#subscription);
   }
+
+  readonly #outputDependent: OutputDependent = {
+    hasRecordInProgress: () => this.#delivery.hasRecordInProgress(),
+    onWriteFailed: (error) => {
+      this.#offsetManager.onOutputFailed(error);
+      this.#fail(error);
+    },
+  };
 
   #readAlone(subscription: Subscription): void {
     const standalone = new StandaloneAssignment(this.#cluster, {
@@ -932,6 +989,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   async #close({ leave = this.#options.group?.instanceId === null, timeoutMs }: CloseOptions): Promise<void> {
     await this.finishWork(timeoutMs);
     this.giveUpWork();
+    this.#cluster.output.removeConsumer(this.#outputDependent);
     if (this.#isSuspended) await this.#assignmentManager.lose(this.assignment);
     await this.#assignmentManager.revoke(this.assignment);
     await this.#offsetManager.stop();

@@ -44,7 +44,8 @@ export type RebalanceCallback = (partitions: readonly TopicPartition[]) => void 
 export interface ConsumerOptions extends FetchSettings {
   /**
    * The consumer group ID. If you omit it, the consumer reads every partition of its topics and commits nothing. Subscribing
-   * fails if it is present but undefined, as with an unset environment variable.
+   * fails if it is present but undefined, as with an unset environment variable. Without `onCaughtUp`, it also fails if
+   * options for groups are set.
    */
   readonly groupId?: string;
   /** Makes this a static member: it keeps its partitions when the process restarts (KIP-345). */
@@ -67,7 +68,7 @@ export interface ConsumerOptions extends FetchSettings {
    * How long the application may process one record or batch before the member gives up its partitions. Default 300000.
    */
   readonly maxPollIntervalMs?: number;
-  /** Commit processed records in the background. Default true with a group. */
+  /** Commit processed records in the background, once the client's buffered records have settled. Default true with a group. */
   readonly autoCommit?: boolean;
   /** Time between background commits. Default 5000. */
   readonly autoCommitIntervalMs?: number;
@@ -96,7 +97,8 @@ export interface ConsumerOptions extends FetchSettings {
   /** Called when partitions are lost and may already belong to other members. Default: `onRevoked`. */
   readonly onLost?: RebalanceCallback;
   /**
-   * Called once, when the application has processed the records that existed at the start. The consumer then keeps reading.
+   * Called once, when the application has processed the records that existed at the start. The consumer then keeps reading,
+   * and `health()` reports it as ready.
    * It first waits for missing topics, and with `read_committed` for open transactions. Not for consumers with a `groupId` or
    * with `until: 'end'`.
    */
@@ -140,6 +142,8 @@ export interface ResolvedConsumerOptions {
   readonly createTopics: boolean;
   /** False if the options suggest a group that is missing by mistake. */
   readonly maySubscribe: boolean;
+  /** An option that is set and has no effect without a group. */
+  readonly groupOption: string | undefined;
   readonly onCaughtUp: (() => void) | undefined;
   readonly fetch: FetchOptions;
   readonly onAssigned: RebalanceCallback | undefined;
@@ -151,6 +155,15 @@ export interface ResolvedConsumerOptions {
   /** May throw. */
   readonly onCutShort: (ends: readonly StableEnd[]) => void;
 }
+
+const GROUP_OPTIONS = [
+  'groupProtocol',
+  'assignors',
+  'serverAssignor',
+  'sessionTimeoutMs',
+  'heartbeatIntervalMs',
+  'autoCommitIntervalMs',
+] as const;
 
 const offsetReset = either(
   '"earliest", "latest", "none" or { withinMs }',
@@ -245,6 +258,7 @@ export function resolveConsumerOptions(
     until,
     createTopics: options.createTopics ?? false,
     maySubscribe: groupId !== undefined || !('groupId' in options || options.groupInstanceId !== undefined),
+    groupOption: GROUP_OPTIONS.find((name) => options[name] !== undefined),
     onCaughtUp,
     fetch: resolveFetchOptions({
       ...options,

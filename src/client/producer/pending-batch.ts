@@ -11,6 +11,7 @@ import { BatchWriter, type NewHeader } from '../../common/records/builder.ts';
 import { setProducer } from '../../common/records/patch-batch.ts';
 import { openRecords, viewRecord } from '../../common/records/reader.ts';
 import type { ExternalCodec, FindCodec } from '../base/external-codec.ts';
+import type { OutputDependent } from '../cluster/pending-output.ts';
 import type { BatchBuffers } from './batch-buffers.ts';
 import type { RecordUnit } from './producer-record.ts';
 
@@ -65,6 +66,9 @@ export class PendingBatch {
   outcome: BatchOutcome | undefined;
   /** Number of records without a callback. `flush` reports their failure. */
   unreported = 0;
+  /** The `dependents` of those records. */
+  dependents: Set<OutputDependent> | undefined;
+  #lastDependents: readonly OutputDependent[] | undefined;
   /** The unit of the last record. */
   lastUnit: RecordUnit | undefined;
   /** The units by the index of their first record. Created for the first one. */
@@ -129,6 +133,15 @@ export class PendingBatch {
     this.#units ??= new Map();
     this.#units.set(index, unit);
     this.#codec = unit?.codec ?? this.#codec;
+  }
+
+  /** Counts a record without a callback. */
+  addUnreported(dependents: readonly OutputDependent[] | undefined): void {
+    this.unreported++;
+    if (dependents === undefined || dependents === this.#lastDependents) return;
+    this.#lastDependents = dependents;
+    this.dependents ??= new Set();
+    for (const each of dependents) this.dependents.add(each);
   }
 
   /** Calls the listener when the batch is settled. It must not throw. */
@@ -269,6 +282,7 @@ export class PendingBatch {
     // If an earlier attempt was written, the broker recognizes the sequence numbers of the parts.
     part.uncertain = this.uncertain;
     part.everUncertain = this.everUncertain;
+    part.dependents = this.dependents;
     part.#hasDividedUnit = this.#hasDividedUnit;
     return part;
   }

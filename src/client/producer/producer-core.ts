@@ -15,6 +15,7 @@ import { Contact } from '../base/contact.ts';
 import { aborted, asSluiceError, clientClosed, mayRetry, permanentBrokerError } from '../base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicInfo } from '../cluster/metadata-cache.ts';
+import type { OutputDependent } from '../cluster/pending-output.ts';
 import { BatchBuffers } from './batch-buffers.ts';
 import { type ProducerOptions, type ResolvedProducerOptions, resolveProducerOptions } from './options.ts';
 import { PartitionQueue } from './partition-queue.ts';
@@ -120,6 +121,8 @@ interface TopicState {
   info: TopicInfo | undefined;
   /** Settles when the metadata has arrived and the unrouted records are in their queues or have failed. */
   loading: Promise<void> | undefined;
+  /** The current step of `loading`, which goes on for as long as new records arrive. */
+  lookup?: Promise<void>;
   readonly contact: Contact;
   readonly unrouted: UnroutedRecord[];
   readonly queues: PartitionQueue[];
@@ -196,7 +199,8 @@ export class ProducerCore implements AsyncDisposable {
   }
 
   /** Keeps the error of a record that was written without a callback, for the next `flush` and `takeWriteFailure`. */
-  reportWriteFailure(error: SluiceError): void {
+  reportWriteFailure(error: SluiceError, dependents: Iterable<OutputDependent> = []): void {
+    for (const each of dependents) each.onWriteFailed(error);
     this.#failureForFlush ??= error;
     this.#failureForWrite ??= error;
   }
@@ -340,6 +344,15 @@ export class ProducerCore implements AsyncDisposable {
     if (failure !== undefined) throw failure;
   }
 
+  /** Like `flush`, but lets batches linger, and reports no failure. */
+  async whenSettled(): Promise<void> {
+    if (this.#buffer.waiting > 0) await this.#waitForEarlierCallers();
+    const nowMs = this.#cluster.dependencies.clock.monotonicMs();
+    for (const state of this.#topics.values())
+      while (state.loading !== undefined && (state.unrouted[0]?.acceptedMs ?? Infinity) <= nowMs) await state.lookup;
+    await Promise.all(this.#sender.pending().map((batch) => batch.settled()));
+  }
+
   /**
    * Resolves when all callers waiting for space have been admitted or have failed. Callers are served in FIFO order.
    */
@@ -423,7 +436,7 @@ export class ProducerCore implements AsyncDisposable {
     );
     batch.reservedBytes += bytes;
     if (record.unit !== batch.lastUnit) batch.beginUnit(record.unit, recordIndex);
-    if (callback === undefined) batch.unreported++;
+    if (callback === undefined) batch.addUnreported(record.dependents);
     else
       batch.onSettled(recordIndex, (outcome, index) =>
         settle(callback, outcome, { topic: record.topic, partition, index, timestamp }),
@@ -493,7 +506,10 @@ export class ProducerCore implements AsyncDisposable {
   async #loadTopic(topic: string, state: TopicState): Promise<void> {
     // Lets the caller add the first record.
     await undefined;
-    while (state.info === undefined && state.unrouted.length > 0) await this.#loadTopicOnce(topic, state);
+    while (state.info === undefined && state.unrouted.length > 0) {
+      state.lookup = this.#loadTopicOnce(topic, state);
+      await state.lookup;
+    }
     state.loading = undefined;
   }
 
@@ -549,10 +565,10 @@ export class ProducerCore implements AsyncDisposable {
     }
   }
 
-  #failUnrouted({ callback }: UnroutedRecord, error: SluiceError): void {
+  #failUnrouted({ record, callback }: UnroutedRecord, error: SluiceError): void {
     this.#failedRecords++;
     this.#transactions?.onFailure(error);
-    if (callback === undefined) this.reportWriteFailure(error);
+    if (callback === undefined) this.reportWriteFailure(error, record.dependents);
     else callSafely(callback, error, undefined);
   }
 
@@ -562,7 +578,7 @@ export class ProducerCore implements AsyncDisposable {
     } else {
       this.#failedRecords += batch.count;
       this.#transactions?.onFailure(outcome.error);
-      if (batch.unreported > 0) this.reportWriteFailure(outcome.error);
+      if (batch.unreported > 0) this.reportWriteFailure(outcome.error, batch.dependents);
     }
     this.#buffer.release(batch.reservedBytes);
   }

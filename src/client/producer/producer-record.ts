@@ -6,6 +6,7 @@ import type { Timestamp } from '../../common/base/units.ts';
 import { BATCH_HEADER_BYTES } from '../../common/records/batch.ts';
 import { maxRecordBytesOf, type NewHeader, type NewRecord } from '../../common/records/builder.ts';
 import { shown } from '../base/arguments.ts';
+import type { OutputDependent } from '../cluster/pending-output.ts';
 
 /** A record to send. Strings are sent as UTF-8. */
 export interface ProducerRecord {
@@ -20,6 +21,8 @@ export interface ProducerRecord {
   readonly timestamp?: Int64;
   /** Default: the broker accepts or rejects this record independently of others. */
   readonly unit?: RecordUnit;
+  /** For a `write` without a callback: the consumers that must stop if it fails. */
+  readonly dependents?: readonly OutputDependent[];
 }
 
 /**
@@ -110,6 +113,7 @@ export function copyRecord(record: ProducerRecord): ProducerRecord {
     headers: record.headers?.map((header) => ({ key: header?.key, value: copyIfBytes(header?.value) })),
     timestamp: record.timestamp,
     unit: record.unit,
+    dependents: record.dependents,
   };
 }
 

@@ -34,12 +34,15 @@ export function tracedProducer(producer: ProducerCore, clientId: string | undefi
       throw error;
     }
   };
-  const reportFailure: DeliveryCallback = (error) => {
-    if (error !== undefined) producer.reportWriteFailure(error);
-  };
+  const reportFailure =
+    ({ dependents }: ProducerRecord): DeliveryCallback =>
+    (error) => {
+      if (error !== undefined) producer.reportWriteFailure(error, dependents);
+    };
   return {
     deliver: (record, callback, call) => inSpan(record, callback, (each, done) => producer.deliver(each, done, call)),
-    write: (record, callback) => inSpan(record, callback ?? reportFailure, (each, done) => producer.write(each, done)),
+    write: (record, callback) =>
+      inSpan(record, callback ?? reportFailure(record), (each, done) => producer.write(each, done)),
   };
 }
 

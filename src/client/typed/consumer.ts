@@ -182,6 +182,7 @@ export class Consumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>, Asyn
   async run(handler: RecordHandler<K, V>, options: RunOptions<K, V> = {}): Promise<void> {
     checked('handler', handler, aFunction);
     checked('options', options, runOptions);
+    if (options.deadLetterTopic) this.#consumer.allowDeadLetters();
     const traced = this.#findTracing()?.handler(handler) ?? handler;
     await runRecords({ cluster: this.#cluster, consumer: this.#consumer, handler: traced }, options);
   }
@@ -193,6 +194,7 @@ export class Consumer<K, V> implements AsyncIterable<ReceivedRecord<K, V>>, Asyn
   async runBatches(handler: BatchHandler<K, V>, options: RunBatchesOptions<K, V> = {}): Promise<void> {
     checked('handler', handler, aFunction);
     checked('options', options, runBatchesOptions);
+    if (options.deadLetterTopic) this.#consumer.allowDeadLetters();
     const traced = this.#findTracing()?.batchHandler(handler) ?? handler;
     await runBatches({ cluster: this.#cluster, consumer: this.#consumer, handler: traced }, options);
   }

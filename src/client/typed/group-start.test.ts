@@ -58,7 +58,8 @@ for (const offsetReset of ['latest', 'earliest'] as const) {
     const consumer = start(world, { offsetReset });
     await world.brokers.pass(5000);
     assert.match(consumer.health().reason, /^cannot find topic orders/);
-    assert.equal(consumer.health().ok, offsetReset === 'earliest');
+    assert.match(consumer.health().reason, /createTopics: true$/);
+    assert.equal(consumer.health().state, 'starting');
     world.brokers.topics.push(topic);
     await world.until(() => consumer.health().reason === 'waiting for records');
     await world.timeOf(consumer.close());

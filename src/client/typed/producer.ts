@@ -24,6 +24,7 @@ import { type Closable, HANDLER_TIMEOUT_MS, Shutdown } from '../base/shutdown.ts
 import { knownOptions, rejectDryRun, rejectUnknownOptions } from '../base/unknown-options.ts';
 import { withJson } from '../base/with-json.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import type { OutputDependent, OutputSource } from '../cluster/pending-output.ts';
 import type { CallingHandler } from '../cluster/transactional-consumer.ts';
 import type { ReceivedBatch } from '../consumer/delivery/received-batch.ts';
 import { callingHandler } from '../consumer/handlers/calling-handler.ts';
@@ -133,6 +134,14 @@ export class Producer<K, V> implements AsyncDisposable {
   #chosenSink: RecordSink | undefined;
   #hasWarnedOfRounding = false;
   #shutdown: Shutdown | undefined;
+  readonly #output: OutputSource = {
+    // A caller waits for space only while the buffer holds records.
+    isPending: () => this.#producer.bufferedBytes > 0 || this.#schemas?.waiting !== undefined,
+    whenSettled: async () => {
+      await this.#schemas?.waiting;
+      await this.#producer.whenSettled();
+    },
+  };
 
   constructor(
     cluster: Cluster,
@@ -148,6 +157,7 @@ export class Producer<K, V> implements AsyncDisposable {
     this.#key = this.#schemas === undefined ? key : (this.#schemas.key ?? snapshotSerializer(key));
     this.#value = this.#schemas === undefined ? value : (this.#schemas.value ?? snapshotSerializer(value));
     this.#isTransactional = options.transactionalId !== undefined;
+    if (!this.#isTransactional) cluster.output.sources.add(this.#output);
     this.#onClosed = onClosed;
     const metrics = producerMetrics(() => this.metrics, this.#producer.bufferLimitBytes);
     this.#pusher = cluster.options.pushMetrics ? new MetricsPusher(cluster, metrics) : undefined;
@@ -251,33 +261,44 @@ export class Producer<K, V> implements AsyncDisposable {
   /**
    * Buffers a record without creating a promise. Returns false when the buffer is full (backpressure):
    * `await drained()` before writing more. The result is passed to `callback`; without a callback, `flush` reports a
-   * failure, and the next such `write` throws it once instead of buffering its record. Also throws
+   * failure, and the next such `write` throws it once instead of buffering its record. The failure also stops any
+   * auto-committing consumer of this client that was processing a record during the call. Also throws
    * SERIALIZATION_FAILED, RECORD_TOO_LARGE, BUFFER_FULL, PARTITIONER_FAILED or, if the
    * partition does not exist, UNKNOWN_TOPIC_OR_PARTITION.
    */
   write(record: OutgoingRecord<K, V>, callback?: DeliveryCallback): boolean {
     if (this.#isTransactional) throw outsideTransaction('write');
-    const failure = callback === undefined || callback === null ? this.#producer.takeWriteFailure() : undefined;
+    if (callback !== undefined && callback !== null) return this.#writeOrDefer(record, callback);
+    const failure = this.#producer.takeWriteFailure();
     if (failure !== undefined) throw failure;
-    return this.#writeOrDefer(record, callback);
+    return this.#writeOrDefer(record, undefined, this.#cluster.output.dependents());
   }
 
-  #writeOrDefer(record: OutgoingRecord<K, V>, callback: DeliveryCallback | undefined): boolean {
+  #writeOrDefer(
+    record: OutgoingRecord<K, V>,
+    callback: DeliveryCallback | undefined,
+    dependents?: readonly OutputDependent[],
+  ): boolean {
     if (callback !== undefined && callback !== null && typeof callback !== 'function')
       checked('callback', callback, aFunction);
-    if (this.#mayPass(record)) return this.#write(record, callback);
+    if (this.#mayPass(record)) return this.#write(record, callback, dependents);
     const fail = (error: SluiceError): void => {
       // Unlike an error thrown by `write`, the application cannot catch this one.
       if (this.#isTransactional) this.#producer.transactions.onFailure(error);
-      if (callback === undefined || callback === null) this.#producer.reportWriteFailure(error);
+      if (callback === undefined || callback === null) this.#producer.reportWriteFailure(error, dependents);
       else queueMicrotask(() => callback(error, undefined));
     };
-    this.#defer([record], ([copy]) => void this.#write(copy!, callback), fail);
+    this.#defer([record], ([copy]) => void this.#write(copy!, callback, dependents), fail);
     return false;
   }
 
-  #write(record: OutgoingRecord<K, V>, callback: DeliveryCallback | undefined): boolean {
-    if (callback === undefined || callback === null) return this.#sink().write(this.#serialize(record));
+  #write(
+    record: OutgoingRecord<K, V>,
+    callback: DeliveryCallback | undefined,
+    dependents?: readonly OutputDependent[],
+  ): boolean {
+    if (callback === undefined || callback === null)
+      return this.#sink().write(this.#serialize(record, undefined, dependents));
     return this.#sink().write(this.#serialize(record), (error, receipt) =>
       callback(error, receipt === undefined ? undefined : toReceipt(receipt)),
     );
@@ -450,6 +471,7 @@ export class Producer<K, V> implements AsyncDisposable {
       if (this.#schemas !== undefined) await this.#schemas.close(leftMs, timeoutMs);
       await this.#producer.close({ timeoutMs: leftMs });
     } finally {
+      this.#cluster.output.sources.delete(this.#output);
       this.#pusher?.stop();
       this.#onClosed();
     }
@@ -460,7 +482,11 @@ export class Producer<K, V> implements AsyncDisposable {
     await this.close();
   }
 
-  #serialize(record: OutgoingRecord<K, V>, defaultTimestamp?: Timestamp): InnerRecord {
+  #serialize(
+    record: OutgoingRecord<K, V>,
+    defaultTimestamp?: Timestamp,
+    dependents?: readonly OutputDependent[],
+  ): InnerRecord {
     const { topic, partition, headers: given, timestamp = defaultTimestamp } = checkedRecord(record);
     let headers = given === undefined || given === null ? undefined : headerList(given);
     if (this.#schemas !== undefined) {
@@ -475,6 +501,7 @@ export class Producer<K, V> implements AsyncDisposable {
       value: record.value === undefined ? (undefined as never) : serialized(this.#value, record.value, topic, 'value'),
       headers,
       timestamp: timestamp instanceof Date ? timestamp.getTime() : this.#exactTimestamp(record, timestamp),
+      dependents,
     };
   }
 

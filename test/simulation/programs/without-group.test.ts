@@ -90,7 +90,10 @@ scenario('catching up waits for a missing topic, and not for records that retent
   await send(run, 'deleted');
   await run.admin.deleteRecords([{ topic, partition: 0, before: 1n }]);
   const { after, warnings, consumer } = follow(run, { topics: [topic, 'late'] });
-  assert.deepEqual([await after(10_000), consumer.health().reason], [[], 'cannot find topic late']);
+  assert.deepEqual(
+    [await after(10_000), consumer.health().reason],
+    [[], 'onCaughtUp has not run yet: cannot find topic late'],
+  );
   assert.match(warnings.join(), /topic late, which does not exist/);
   await run.admin.createTopic({ name: 'late' });
   assert.deepEqual(await after(3000), ['caught up']);
@@ -164,3 +167,61 @@ scenario(
   },
   { isCompacted: true },
 );
+
+scenario(
+  'options for groups need a groupId, unless the consumer assigns its partitions or has onCaughtUp',
+  async (run) => {
+    const client = run.processOf(0).client();
+    const groupOptions = {
+      groupProtocol: 'classic',
+      assignors: ['range'],
+      serverAssignor: 'range',
+      sessionTimeoutMs: 30_000,
+      heartbeatIntervalMs: 1000,
+      autoCommitIntervalMs: 1000,
+    };
+    for (const [name, value] of Object.entries(groupOptions)) {
+      const missingGroup = { code: 'NO_GROUP', message: `${name} is set, but groupId is not` };
+      assert.throws(() => client.consumer({ topics: [topic], [name]: value }), missingGroup);
+      client.consumer({ topics: [topic], [name]: undefined });
+      client.consumer({ topics: [topic], [name]: value, onCaughtUp: () => undefined });
+      client.consumer({ [name]: value }).assign([{ topic, partition: 0 }]);
+    }
+    const failing = { deadLetterTopic: 'failed' };
+    for (const loop of ['run', 'runBatches'] as const)
+      await assert.rejects(
+        client.consumer({ topics: [topic] })[loop](assert.fail, failing),
+        /deadLetterTopic.*groupId/,
+      );
+    await client.close();
+  },
+);
+
+scenario('a consumer becomes ready once onCaughtUp has run', async (run) => {
+  for (const value of ['a', 'b']) await send(run, value);
+  const states = [];
+  const { after, consumer } = follow(run, {}, (each) => each.run(() => void states.push(each.health().state)));
+  assert.deepEqual([await after(2000), states], [['caught up'], ['starting', 'starting']]);
+  assert.ok(consumer.health().ok);
+});
+
+scenario('an error of onCaughtUp ends the loop, and names the callback', async (run) => {
+  const cause = new Error('no rate for EUR');
+  for (const onCaughtUp of [() => assert.fail(cause), () => Promise.reject(cause)])
+    await assert.rejects(follow(run, { onCaughtUp }).after(2000), { message: 'the onCaughtUp callback failed', cause });
+});
+
+for (const group of [{}, { groupId: 'g' }, { groupId: 'g', groupProtocol: 'consumer' }]) {
+  scenario(`with ${JSON.stringify(group)}, the first readiness needs one of the named topics`, async (run) => {
+    const { after, consumer } = follow(run, { ...group, topics: ['typo', 'late'], onCaughtUp: undefined });
+    await after(10_000);
+    assert.equal(consumer.health().state, 'starting');
+    assert.match(consumer.health().reason, /cannot find topics .*typo.*createTopics: true/);
+    await run.admin.createTopic({ name: 'late' });
+    await after(10_000);
+    assert.ok(consumer.health().ok, consumer.health().reason);
+    consumer.subscribe('typo');
+    await after(10_000);
+    assert.ok(consumer.health().ok, consumer.health().reason);
+  });
+}

@@ -203,8 +203,7 @@ export class AssignmentManager {
       await Promise.race([called, abandoned]);
     } catch (cause) {
       this.#isInsideCallback = false;
-      const remedy = "See the error's cause property for details.";
-      this.#parts.fail(new SluiceError('REBALANCE_CALLBACK_FAILED', `the ${name} callback failed`, { cause, remedy }));
+      this.#parts.fail(callbackFailed(name, cause));
     } finally {
       this.#abandonCallback = undefined;
       this.#callbackTimeout?.cancel();
@@ -314,4 +313,9 @@ export class AssignmentManager {
     assigned.startAt(position);
     this.#parts.fetcher.add([position]);
   }
+}
+
+export function callbackFailed(name: string, cause: unknown): SluiceError {
+  const remedy = "See the error's cause property for details.";
+  return new SluiceError('REBALANCE_CALLBACK_FAILED', `the ${name} callback failed`, { cause, remedy });
 }

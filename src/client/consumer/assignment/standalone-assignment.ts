@@ -61,9 +61,13 @@ export class StandaloneAssignment {
     return this.#missingTopics?.length === 0;
   }
 
+  get missingTopics(): readonly string[] {
+    return this.#missingTopics ?? [];
+  }
+
   /** For `health()`. */
   get missing(): string | undefined {
-    const topics = this.#missingTopics ?? [];
+    const topics = this.missingTopics;
     if (topics.length === 0) return this.#parts.assigned.count === 0 ? this.#pattern.problem : undefined;
     return `cannot find ${topics.length === 1 ? 'topic' : 'topics'} ${topics.join(', ')}`;
   }

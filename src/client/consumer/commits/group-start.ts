@@ -49,6 +49,10 @@ export class GroupStart {
     this.#pattern = new PatternWatch(cluster, parts.groupId);
   }
 
+  get missingTopics(): readonly string[] {
+    return this.#missingTopics;
+  }
+
   /** Names the subscribed topics that do not exist, or a mistaken pattern. Undefined if there is neither. */
   get missing(): string | undefined {
     const topics = this.#missingTopics;

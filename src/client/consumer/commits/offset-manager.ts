@@ -37,6 +37,7 @@ import { findStableEnds, type StableEnd } from '../fetching/stable-ends.ts';
 import { resolveReset } from '../fetching/start-position.ts';
 import { type GroupMembership, NO_MEMBER } from '../group/membership.ts';
 import { commitOffsets, fetchCommitted } from './commit-requests.ts';
+import { OutputBarrier } from './output-barrier.ts';
 import { PendingCommits, type PendingOffset } from './pending-commits.ts';
 
 /**
@@ -58,6 +59,8 @@ const REBALANCE_ERRORS: ReadonlySet<number> = new Set([
 ]);
 /** Time limit for the last commit before partitions are revoked, because the rebalance waits for it. */
 const REVOCATION_COMMIT_TIMEOUT_MS = 5000;
+/** How long that commit waits for buffered output first. */
+const REVOCATION_OUTPUT_TIMEOUT_MS = 5000;
 /**
  * How long the application's commits wait for one rebalance. If the group's leader dies, the rebalance lasts for a session timeout,
  * and a handler that awaits its commit must not hold up its partition, or `close`, for that long.
@@ -76,6 +79,13 @@ export interface StartOffset extends TopicPartition {
   readonly committed: Offset;
 }
 
+interface CommitKind {
+  readonly retriesInRebalance?: boolean;
+  readonly isStart?: boolean;
+  /** The offsets have waited for output, so they are older than any that are still waiting. */
+  readonly wasHeld?: boolean;
+}
+
 export class OffsetManager {
   readonly counters: CommitCounters = { commits: 0, commitMs: 0 };
   readonly #cluster: Cluster;
@@ -88,9 +98,12 @@ export class OffsetManager {
   /** The partitions whose last commit has begun. */
   readonly #leaving = new WeakSet<AssignedPartition>();
   readonly #pending = new PendingCommits();
+  readonly #barrier: OutputBarrier;
   #membership: GroupMembership | undefined;
   #timer: Timer | undefined;
   #autoCommitInFlight: Promise<void> | undefined;
+  /** Whether a background commit is waiting for buffered output. */
+  #isAutoCommitHeld = false;
   #waitingCommits = 0;
   /** The last generation in which a rebalance rejected a commit, and when commits stop waiting for that rebalance. */
   #rebalanceWait: { readonly epoch: number; readonly endMs: number } | undefined;
@@ -107,6 +120,7 @@ export class OffsetManager {
     this.#link = link;
     this.#assigned = assigned;
     this.#initial = initial;
+    this.#barrier = new OutputBarrier(cluster, assigned);
   }
 
   /** Commits as this member from now on; undefined for partitions that are assigned manually. */
@@ -123,12 +137,32 @@ export class OffsetManager {
     });
   }
 
-  /** Runs a background commit immediately. Never rejects. */
+  /** Runs a background commit immediately. If that has to wait for buffered output, resolves after the start offsets. Never rejects. */
   commitProcessed(): Promise<void> {
-    this.#autoCommitInFlight ??= this.#autoCommit().finally(() => {
-      this.#autoCommitInFlight = undefined;
-    });
-    return this.#autoCommitInFlight;
+    if (this.#autoCommitInFlight !== undefined) return this.#autoCommitInFlight;
+    const { all } = this.#assigned;
+    if (!this.#waitsForOutput()) return this.#autoCommit(this.#dueOffsets(all));
+    if (!this.#isAutoCommitHeld) void this.#autoCommitAfterOutput();
+    return this.#autoCommit(this.#startOffsets(all), { isStart: true });
+  }
+
+  #waitsForOutput(): boolean {
+    return this.#options.autoCommit && !this.#barrier.isOpen;
+  }
+
+  async #autoCommitAfterOutput(): Promise<void> {
+    this.#isAutoCommitHeld = true;
+    const held = this.#barrier.hold(this.#dueOffsets(this.#assigned.all));
+    const failure = await held.wait(Infinity);
+    while (this.#autoCommitInFlight !== undefined) await this.#autoCommitInFlight;
+    this.#isAutoCommitHeld = false;
+    const offsets = [...held.release()].flatMap(([{ isLost }, offset]) => (isLost ? [] : offset));
+    if (failure === undefined) await this.#autoCommit(offsets, { wasHeld: true });
+  }
+
+  /** A `write` has failed that may be the output of a processed record. */
+  onOutputFailed(error: SluiceError): void {
+    this.#barrier.failure ??= error;
   }
 
   /** A background commit is retried only at the next interval, and can miss a moving coordinator twice in a row. */
@@ -165,15 +199,21 @@ export class OffsetManager {
     return offsetsToCommit(partitions, this.#options.autoCommit ? 'processed' : 'requested');
   }
 
+  /** The offsets that keep a restart from skipping records. They cover no record, so they wait for no output. */
+  #startOffsets(partitions: readonly AssignedPartition[]): OffsetToCommit[] {
+    const unstarted = partitions.filter((each) => this.commitsStart && !each.isLost && this.needsStart(each));
+    return offsetsToCommit(unstarted, 'start');
+  }
+
   /** A failed commit is not retried, because the next one includes its offsets. */
-  async #autoCommit(): Promise<void> {
-    const offsets = this.#dueOffsets(this.#assigned.all);
-    if (offsets.length === 0) return;
-    try {
-      await this.#commitOnce(offsets);
-    } catch (error) {
-      publish('commit-failed', { groupId: this.#link?.key, error: asSluiceError(error) });
-    }
+  #autoCommit(offsets: readonly OffsetToCommit[], kind?: CommitKind): Promise<void> {
+    if (offsets.length === 0) return Promise.resolve();
+    this.#autoCommitInFlight = this.#commitOnce(offsets, kind)
+      .catch((error: unknown) => publish('commit-failed', { groupId: this.#link?.key, error: asSluiceError(error) }))
+      .finally(() => {
+        this.#autoCommitInFlight = undefined;
+      });
+    return this.#autoCommitInFlight;
   }
 
   /** The last commit before partitions are revoked. If it fails, it publishes an event and the rebalance continues. */
@@ -181,7 +221,26 @@ export class OffsetManager {
     const assigned = partitions.map((each) => this.#assigned.get(each)).filter((each) => each !== undefined);
     for (const each of assigned) this.#leaving.add(each);
     await this.#autoCommitInFlight;
-    const offsets = assigned.flatMap((each) => this.#lastOffsetOf(each) ?? []);
+    if (this.#waitsForOutput()) await this.#commitRevokedAfterOutput(assigned);
+    else await this.#commitLast(assigned, (each) => this.#dueOffsets([each])[0]);
+  }
+
+  async #commitRevokedAfterOutput(assigned: readonly AssignedPartition[]): Promise<void> {
+    const held = this.#barrier.hold(this.#dueOffsets(assigned));
+    const error = await held.wait(REVOCATION_OUTPUT_TIMEOUT_MS);
+    await this.#autoCommitInFlight;
+    const offsets = held.release();
+    if (error === undefined) return this.#commitLast(assigned, (each) => offsets.get(each));
+    await this.#commitLast(assigned, (each) => this.#startOffsets([each])[0]);
+    publish('commit-failed', { groupId: this.#link?.key, error });
+    this.#warnOfRedelivery([...offsets.values()], error);
+  }
+
+  async #commitLast(
+    assigned: readonly AssignedPartition[],
+    dueOf: (each: AssignedPartition) => OffsetToCommit | undefined,
+  ): Promise<void> {
+    const offsets = assigned.flatMap((each) => this.#lastOffsetOf(each, dueOf(each)) ?? []);
     await this.tryCommit(offsets, { onGivenUp: (cause) => this.#warnOfRedelivery(offsets, cause) });
   }
 
@@ -192,7 +251,7 @@ export class OffsetManager {
     const unsent = new SluiceError('ABORTED', 'close() reached its timeout before the commit was sent');
     const cause = this.#autoCommitInFlight === undefined ? unsent : undefined;
     this.#warnOfRedelivery(
-      owned.flatMap((each) => this.#lastOffsetOf(each) ?? []),
+      owned.flatMap((each) => this.#lastOffsetOf(each, this.#dueOffsets([each])[0]) ?? []),
       cause,
     );
   }
@@ -210,8 +269,7 @@ export class OffsetManager {
   }
 
   /** A `commit()` call that is waiting to retry could not commit the partition after its release. */
-  #lastOffsetOf(assigned: AssignedPartition): OffsetToCommit | undefined {
-    const [due] = this.#dueOffsets([assigned]);
+  #lastOffsetOf(assigned: AssignedPartition, due: OffsetToCommit | undefined): OffsetToCommit | undefined {
     const awaited = this.#pending.awaitedOf(assigned);
     return awaited !== undefined && awaited.offset >= (due?.offset ?? -1) ? awaited : due;
   }
@@ -275,6 +333,7 @@ export class OffsetManager {
    * If the rebalance takes a partition whose offset is not committed, the others are committed before the call rejects.
    */
   async commitForApplication(given: readonly OffsetToCommit[], signal: AbortSignal): Promise<void> {
+    if (this.#barrier.failure !== undefined) throw this.#barrier.failure;
     const mayWait = this.#membership?.isCooperative && this.#waitingCommits < MAX_WAITING_COMMITS;
     if (given.length === 0 || !mayWait) return this.commit(given, signal);
     this.#waitingCommits++;
@@ -354,7 +413,7 @@ export class OffsetManager {
 
   async #commitOnce(
     given: readonly OffsetToCommit[],
-    { retriesInRebalance = false, isStart = false } = {},
+    { retriesInRebalance = false, isStart = false, wasHeld = false }: CommitKind = {},
   ): Promise<void> {
     const link = this.#requireGroup();
     const offsets = this.withoutDeletedTopics(given);
@@ -374,6 +433,7 @@ export class OffsetManager {
       const assigned = this.#assigned.get(each);
       if (assigned === undefined) continue;
       if (!isStart) this.#beyondStart.add(assigned);
+      if (!isStart && !wasHeld) this.#barrier.onOvertaken(assigned, each);
       this.#pending.onSent(assigned, each);
     }
     const code = await this.#send(link, identity, offsets);

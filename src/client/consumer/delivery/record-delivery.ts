@@ -254,6 +254,10 @@ export class RecordDelivery<R> {
     }
   }
 
+  hasRecordInProgress(): boolean {
+    return this.#inProgress !== undefined || this.handled.active.size > 0;
+  }
+
   /** The record or batch that has been in progress the longest. */
   longestProcessing(): Delay | undefined {
     if (this.#inProgress !== undefined)

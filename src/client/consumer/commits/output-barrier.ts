@@ -1,0 +1,77 @@
+/**
+ * Holds back automatic commits until the client's buffered output has settled. Offsets are taken before the wait, because records
+ * that are processed during it have output of their own.
+ */
+import { SluiceError } from '../../../common/base/errors.ts';
+import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
+import type { OffsetToCommit } from '../../cluster/committed-offsets.ts';
+import type { AssignedPartition } from '../assignment/assigned-partition.ts';
+import type { AssignedPartitions } from '../assignment/assigned-partitions.ts';
+
+type OffsetsByPartition = Map<AssignedPartition, OffsetToCommit>;
+
+export interface HeldOffsets {
+  /** Resolves when the output has settled, or with the reason why the offsets must not be committed. */
+  wait(timeoutMs: number): Promise<SluiceError | undefined>;
+  /** Returns the offsets that no seek, rebalance or other commit has made obsolete. Call once, just before sending them. */
+  release(): OffsetsByPartition;
+}
+
+export class OutputBarrier {
+  /** The failure of a `write` that may be the output of a processed record. No such record is committed afterwards. */
+  failure: SluiceError | undefined;
+  readonly #cluster: Cluster;
+  readonly #assigned: AssignedPartitions;
+  readonly #held = new Set<OffsetsByPartition>();
+
+  constructor(cluster: Cluster, assigned: AssignedPartitions) {
+    this.#cluster = cluster;
+    this.#assigned = assigned;
+  }
+
+  /** Whether processed records can be committed at once. */
+  get isOpen(): boolean {
+    return this.failure === undefined && !this.#cluster.output.isPending;
+  }
+
+  hold(offsets: readonly OffsetToCommit[]): HeldOffsets {
+    const held = new Map(this.#assigned.withOrigins(offsets).map((each) => [this.#assigned.get(each)!, each]));
+    this.#held.add(held);
+    return {
+      wait: async (timeoutMs) => (held.size === 0 ? undefined : this.#wait(timeoutMs)),
+      release: () => {
+        this.#held.delete(held);
+        for (const [assigned, { offset }] of held) {
+          const { processed, committed } = assigned.progress;
+          if (this.#assigned.get(assigned) !== assigned || offset > processed || offset === committed)
+            held.delete(assigned);
+        }
+        return held;
+      },
+    };
+  }
+
+  /** A newer commit of the partition is being sent. It replaces held offsets, which could move the group back. */
+  onOvertaken(assigned: AssignedPartition, offset: OffsetToCommit): void {
+    for (const held of this.#held) if (held.has(assigned)) held.set(assigned, offset);
+  }
+
+  async #wait(timeoutMs: number): Promise<SluiceError | undefined> {
+    if (this.failure !== undefined) return this.failure;
+    const { clock } = this.#cluster.dependencies;
+    const settled = this.#cluster.output.whenSettled().then(() => true);
+    if (!(await withTimeout(clock, timeoutMs, settled))) return this.failure ?? stillBuffered(timeoutMs);
+    // An unawaited `send` that has failed ends the process in this turn, which must happen before the commit.
+    await new Promise<void>((resolve) => clock.afterTurn(resolve));
+    return this.failure;
+  }
+}
+
+function stillBuffered(timeoutMs: number): SluiceError {
+  const message = `records that the client's producers had accepted were not acknowledged within ${timeoutMs} ms`;
+  return new SluiceError('DELIVERY_TIMED_OUT', message, {
+    retriable: true,
+    remedy: "Check the producers' topics, and keep lingerMs well below this time.",
+  });
+}

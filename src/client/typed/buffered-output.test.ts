@@ -1,0 +1,169 @@
+/** Automatic commits while the output of a handler is still in a producer's buffer. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { initProducerId } from '../../common/protocol/apis/init-producer-id.ts';
+import { offsetCommit } from '../../common/protocol/apis/offset-commit.ts';
+import { produce } from '../../common/protocol/apis/produce.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { string } from '../base/serializers.ts';
+import type { ConsumerOptions } from '../consumer/consumer-options.ts';
+import type { ProducerOptions } from '../producer/options.ts';
+import { watch } from '../producer/simulated-producer.test-support.ts';
+import { Producer } from './producer.ts';
+import { SimulatedConsumers, TOPIC } from './simulated-consumers.test-support.ts';
+
+const { NONE, NOT_ENOUGH_REPLICAS, INVALID_RECORD } = ErrorCode;
+const OUTPUT = { topic: 'invoices', value: 'invoice' };
+const INPUT = { topic: TOPIC, partition: 0 };
+
+/** The topics `invoices` and `audit` respond with their `codes`, and `invoices` begins with too few replicas. */
+function setUp(options: ConsumerOptions = {}, producerOptions: ProducerOptions = {}) {
+  const warnings: string[] = [];
+  const world = new SimulatedConsumers(1, { warn: (line) => warnings.push(line) });
+  const { brokers, cluster } = world;
+  cluster.logOutages(true);
+  const codes: Record<string, number> = { invoices: NOT_ENOUGH_REPLICAS, audit: NONE };
+  for (const name of Object.keys(codes))
+    brokers.topics.push({ name, topicId: name.padEnd(22, 'A'), partitions: [{ leader: 1, leaderEpoch: 0 }] });
+  brokers.serve(initProducerId, () => ({ errorCode: 0, producerId: 1, producerEpoch: 0 }));
+  brokers.serve(produce, ({ topicData }) => ({
+    responses: topicData.map(({ name, topicId }) => {
+      const errorCode = codes[topicId.replace(/A+$/, '')]!;
+      return { name, topicId, partitionResponses: [{ index: 0, errorCode, baseOffset: 0, recordErrors: [] }] };
+    }),
+  }));
+  const producer = new Producer(cluster, { ...producerOptions, key: string, value: string }, () => undefined);
+  const consumer = world.consumer(options);
+  /** Resolves after a few automatic commits were due. */
+  const receive = (...values: string[]): Promise<void> => {
+    if (values.length > 0) world.logs.append(TOPIC, 0, values);
+    return brokers.pass(12_000);
+  };
+  const commits = () => brokers.of(offsetCommit).map(({ body }) => body.topics[0]!.partitions[0]!.committedOffset);
+  return { world, codes, warnings, producer, consumer, receive, commits };
+}
+
+const OUTPUTS: Record<string, (producer: Producer<string, string>) => void> = {
+  'a write': (producer) => void producer.write(OUTPUT),
+  'an unawaited send': (producer) => void producer.send(OUTPUT),
+  'a send that waits for buffer space': (producer) => {
+    void producer.send({ topic: 'audit', value: 'x'.repeat(2000) });
+    void producer.send(OUTPUT);
+  },
+};
+
+for (const [name, send] of Object.entries(OUTPUTS)) {
+  test(`an automatic commit waits for ${name}`, async () => {
+    const { world, codes, producer, consumer, receive } = setUp({}, { bufferBytes: 2000, maxRequestBytes: 4000 });
+    void consumer.run(() => send(producer));
+    await receive('a');
+    assert.equal(world.committed(), 0);
+    codes['invoices'] = NONE;
+    await world.brokers.pass(1500);
+    assert.equal(world.committed(), 1);
+  });
+}
+
+test('a commit takes its offsets before it waits, does not flush, and is not starved by later output', async () => {
+  const { world, codes, producer, consumer, commits } = setUp({}, { lingerMs: 7000 });
+  codes['invoices'] = NONE;
+  void consumer.run(({ value }) => void producer.write({ topic: value!, value }));
+  world.logs.append(TOPIC, 0, ['invoices']);
+  await world.brokers.pass(6000);
+  world.logs.append(TOPIC, 0, ['audit']);
+  await world.brokers.pass(900);
+  assert.deepEqual(commits(), []);
+  await world.brokers.pass(5000);
+  assert.deepEqual(commits(), [1]);
+  await world.brokers.pass(3000);
+  assert.deepEqual(commits(), [1, 2]);
+});
+
+test('a steady flow of failing sends to a missing topic only delays commits', async () => {
+  const { world, producer, consumer, receive } = setUp({}, { deliveryTimeoutMs: 31_000 });
+  world.brokers.clock.every(1000, () => void producer.send({ topic: 'typo', value: '' }).catch(() => undefined));
+  void consumer.run(() => undefined);
+  await receive('a');
+  assert.equal(world.committed(), 0);
+  await world.brokers.pass(30_000);
+  assert.equal(world.committed(), 1);
+});
+
+test('commit() does not wait, and the commit that was waiting does not move the group back', async () => {
+  const { world, codes, producer, consumer, receive, commits } = setUp();
+  void consumer.run(() => void producer.write(OUTPUT));
+  await receive('a');
+  await receive('b');
+  assert.equal(await world.timeOf(consumer.commit()), 0);
+  codes['invoices'] = NONE;
+  await receive();
+  assert.deepEqual(commits(), [2]);
+});
+
+test('a commit that was waiting does not undo a seek', async () => {
+  const { codes, producer, consumer, receive, commits } = setUp();
+  void consumer.run(() => void producer.write(OUTPUT));
+  await receive('a', 'b');
+  consumer.pause();
+  consumer.seek(INPUT, 1);
+  codes['invoices'] = NONE;
+  await receive();
+  assert.deepEqual(commits(), [1]);
+});
+
+test('start offsets do not wait', async () => {
+  const { world, producer, consumer } = setUp({ offsetReset: 'latest' });
+  world.logs.append(TOPIC, 0, ['old']);
+  producer.write(OUTPUT);
+  void consumer.run(() => undefined);
+  await world.brokers.pass(1000);
+  assert.deepEqual([world.committed(), consumer.health().ok], [1, true]);
+});
+
+for (const event of ['close', 'a revocation']) {
+  for (const isAcknowledged of [true, false]) {
+    test(`${event} ${isAcknowledged ? 'commits after the output' : 'skips its commit after five seconds'}`, async () => {
+      let isRevoked = false;
+      const onRevoked = () => {
+        isRevoked = true;
+      };
+      const { world, codes, warnings, producer, consumer, receive } = setUp({ autoCommitIntervalMs: 1e6, onRevoked });
+      void consumer.run(() => void producer.write(OUTPUT));
+      await receive('a');
+      if (event === 'close') void consumer.close();
+      else world.group.revokesNext = true;
+      await world.until(() => !world.group.revokesNext);
+      await world.brokers.pass(3000);
+      assert.deepEqual([isRevoked, world.committed()], [false, 0]);
+      if (isAcknowledged) codes['invoices'] = NONE;
+      await world.brokers.pass(2100);
+      const hasWarned = warnings.some((line) => /will be redelivered: .*not acknowledged within 5000 ms/.test(line));
+      assert.deepEqual([isRevoked, world.committed(), hasWarned], [true, Number(isAcknowledged), !isAcknowledged]);
+    });
+  }
+}
+
+for (const topic of ['invoices', 'typo']) {
+  test(`a failed write of a handler to ${topic} ends the loop, and nothing more is committed`, async () => {
+    const { world, codes, producer, consumer, receive, commits } = setUp({}, { createTopics: false });
+    codes['invoices'] = INVALID_RECORD;
+    const loop = watch(consumer.run(({ value }) => void producer.write({ topic: value!, value })));
+    await receive('audit');
+    await receive(topic);
+    const code = topic === 'typo' ? 'UNKNOWN_TOPIC_OR_PARTITION' : 'INVALID_RECORD';
+    assert.equal(loop.status, code);
+    await assert.rejects(consumer.commit(), { code });
+    await world.timeOf(consumer.close());
+    assert.deepEqual(commits(), [1]);
+  });
+}
+
+test('a failure does not stop the consumer if it has a callback, or if no record was in progress at the write', async () => {
+  const { world, codes, producer, consumer, receive } = setUp();
+  codes['invoices'] = INVALID_RECORD;
+  const loop = watch(consumer.run(() => void producer.write(OUTPUT, () => undefined)));
+  await receive('a');
+  producer.write(OUTPUT);
+  await receive('b');
+  assert.deepEqual([loop.status, world.committed()], ['pending', 2]);
+});
