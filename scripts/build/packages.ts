@@ -63,7 +63,7 @@ export const TRACED_FILES: Readonly<Record<string, string>> = {
 };
 
 /** Dependencies of `sluice` that make the client faster. None has an install script. */
-export const NATIVE_PACKAGES: readonly string[] = ['@node-rs/crc32', '@toondepauw/node-zstd', 'lz4-napi', 'snappy'];
+export const NATIVE_PACKAGES: readonly string[] = ['@node-rs/crc32', 'lz4-napi', 'snappy'];
 
 export type PackageNames = Readonly<Record<keyof typeof NAMES, string>>;
 

@@ -6,7 +6,6 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import zlib from 'node:zlib';
 import { avro, Client, startBroker, string } from 'sluice';
 
 const WAIT_MS = 120_000;
@@ -25,11 +24,11 @@ const NODE = Object.entries({
 const CLUSTER = ['--data-dir', 'cluster'];
 const DETACHED = ['--detach', '--json', '--port', '0', '--timeout', `${WAIT_MS}ms`];
 const ignoresCase = existsSync('TOUR.MJS');
-const hasNativePackages = await import('@toondepauw/node-zstd').then(
+const hasNativePackages = await import('@node-rs/crc32').then(
   () => true,
   () => false,
 );
-const codecs = ['none', 'gzip', 'snappy', 'lz4', ...(hasNativePackages || 'zstdCompress' in zlib ? ['zstd'] : [])];
+const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
 let brokers;
 let client;
 let groups = 0;

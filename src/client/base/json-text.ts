@@ -2,7 +2,6 @@
  * The codec of `json()` and of job results. It rejects what `JSON.stringify` and `JSON.parse` would change silently, and keeps the
  * digits of large integers. Both directions leave ordinary values to the built-in functions after a quick scan.
  */
-import { randomUUID } from 'node:crypto';
 import { clipText } from '../../common/base/text/clip-text.ts';
 import { parseExactJson } from '../../common/schemas/exact-json.ts';
 import { hasOnlyGetters, ONLY_GETTERS } from '../../common/schemas/opaque-objects.ts';
@@ -20,8 +19,6 @@ const MAX_SCAN_DEPTH = 32;
 const LOSSY_TYPES: ReadonlySet<string> = new Set(['Map', 'Set', 'Error', 'Promise']);
 /** Types that `JSON.stringify` writes completely, although they may have no properties. */
 const KEPT_TYPES: ReadonlySet<string> = new Set(['Object', 'Array', 'String', 'Number', 'Boolean']);
-/** A string that consists of a UUID and an integer. */
-const MARKED_INTEGER = /"([\da-f-]{36})(-?\d+)"/g;
 /** Databases print an integer in a decimal column with this suffix. */
 const ZERO_FRACTION = /\.0+$/;
 const INTEGER_END = /(?:\.0+)?(?:[,\]}\s]|$)/y;
@@ -95,20 +92,14 @@ function convertMembers(members: Members, depth: number, scan: Scan): unknown {
 
 function stringifyChecked(root: unknown): string {
   const paths = new Map<unknown, string>();
-  // Node 20 lacks JSON.rawJSON, so the digits of a bigint pass through as a string with a unique marker.
-  let marker: string | undefined;
-  const text = JSON.stringify(root, function (this: Members, name: string, value: unknown) {
+  return JSON.stringify(root, function (this: Members, name: string, value: unknown) {
     // `toJSON` has already turned an invalid date into null.
     const loss = value === null ? invalidDateOf(this[name]) : lossOf(value);
     if (loss !== undefined)
       throw new TypeError(`${pathOf(paths.get(this), name)}: JSON cannot hold ${loss}; convert it first`);
     if (typeof value === 'object') paths.set(value, pathOf(paths.get(this), name));
-    if (typeof value !== 'bigint') return value;
-    marker ??= randomUUID();
-    return `${marker}${value}`;
+    return typeof value === 'bigint' ? JSON.rawJSON(String(value)) : value;
   });
-  if (marker === undefined) return text;
-  return text.replace(MARKED_INTEGER, (all, uuid: string, digits: string) => (uuid === marker ? digits : all));
 }
 
 function pathOf(parent: string | undefined, name: string): string {

@@ -24,15 +24,14 @@ export function permissionRemedy(error: unknown): string | undefined {
     if (depth === MAX_CAUSES) return undefined;
     each = (each as Error | undefined)?.cause;
   }
-  const flag = process.allowedNodeEnvironmentFlags.has('--permission') ? '--permission' : '--experimental-permission';
   const { syscall } = each as NodeJS.ErrnoException;
   return syscall === 'connect' || syscall === 'getaddrinfo'
-    ? `Start Node with --allow-net, or without ${flag}.`
-    : `Remove ${flag} from Node's command line and from NODE_OPTIONS, because it denied this operation.`;
+    ? 'Start Node with --allow-net, or without --permission.'
+    : "Remove --permission from Node's command line and from NODE_OPTIONS, because it denied this operation.";
 }
 
-/** Call it before `listen`, which reports a denial as an uncaught exception. Node restricts the network since version 25. */
+/** Call it before `listen`, which reports a denial as an uncaught exception. */
 export function checkListenPermission(): void {
-  if (process.permission?.has('net') !== false || !process.allowedNodeEnvironmentFlags.has('--allow-net')) return;
+  if (process.permission?.has('net') !== false) return;
   throw Object.assign(new Error("denied by Node's --permission flag"), { code: 'ERR_ACCESS_DENIED' });
 }

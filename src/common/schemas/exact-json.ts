@@ -1,4 +1,7 @@
-/** Lossless JSON. `JSON.parse` rounds to 53 bits, and Node 20 does not expose the source text of a number. */
+/**
+ * Lossless JSON. A reviver of `JSON.parse` could keep the digits of a number, but not the order of integer keys, and Avro's
+ * comments and the depth limit need a parser too.
+ */
 
 import { MAX_VALUE_DEPTH } from './limits.ts';
 

@@ -3,9 +3,10 @@
  * because that would authenticate its users as the broker.
  */
 import { X509Certificate } from 'node:crypto';
-import { type ConnectionOptions, checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls';
+import { type ConnectionOptions, checkServerIdentity, createSecureContext } from 'node:tls';
 import type { Clock } from '../../common/base/clock.ts';
 import type { FileSystem } from '../../common/base/files/file-system.ts';
+import { publicAuthorities } from '../../common/security/tls/public-authorities.ts';
 import { splitCertificates } from '../../common/security/tls/stores.ts';
 import { keyMaterial, secureContextOptions, type TlsSettings } from '../../common/security/tls/tls-options.ts';
 import type { BrokerConfig } from '../../server/config/broker-config.ts';
@@ -60,7 +61,7 @@ export function brokerTrust(listener: string, dependencies: BrokerTrustDependenc
 function trustOptions(settings: TlsSettings, localChains: readonly (readonly string[])[]): ConnectionOptions {
   const { ca: trusted, ...options } = secureContextOptions(settings);
   const own = localChains.flatMap((chain) => chain.slice(0, 1));
-  const ca = trusted === undefined ? [...localChains.flat(), ...rootCertificates] : [...own, trusted].flat();
+  const ca = trusted === undefined ? [...localChains.flat(), ...publicAuthorities()] : [...own, trusted].flat();
   const context = { ...options, ca, allowPartialTrustChain: true };
   const fingerprints = own.map((text) => new X509Certificate(text).fingerprint256);
   const checksName = settings.get('ssl.endpoint.identification.algorithm') !== '';

@@ -3,7 +3,6 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import zlib from 'node:zlib';
 import { kafkaClassPath } from '../kafka/kafka-jars.ts';
 import { clientsDirectory, codePath } from '../system/paths.ts';
 import {
@@ -106,8 +105,7 @@ const CLIENT_FEATURES: Record<Exclude<ClientName, 'kcat'>, ClientFeatures> = {
   },
   platformatic: {
     operations: new Set([...ADMINISTRATION, 'produce', 'runTransactions']),
-    // The client uses Node's zstd, which exists from 22.15 on.
-    codecs: 'zstdCompressSync' in zlib ? ALL_CODECS : ['none', 'gzip', 'snappy', 'lz4'],
+    codecs: ALL_CODECS,
     acks: ALL_ACKS,
     idempotence: true,
     headers: 'unique',

@@ -7,9 +7,7 @@ import { MAIN } from '../../harness/sluice/sluice-process.ts';
 import { runProgram } from '../../harness/system/program.ts';
 
 const NO_CODE_GENERATION = '--disallow-code-generation-from-strings';
-const known = (...flags: string[]) =>
-  flags.filter((flag) => process.allowedNodeEnvironmentFlags.has(flag.replace('=*', '')));
-const PERMISSION = known('--permission', '--experimental-permission')[0]!;
+const PERMISSION = '--permission';
 
 async function errorOf(nodes: NodeProcesses, flags: readonly string[], ...command: string[]) {
   const options = { workingDirectory: nodes.path(1), timeoutMs: 60_000 };
@@ -32,7 +30,7 @@ test(`a broker and a client name ${NO_CODE_GENERATION}`, async (context) => {
 
 test('a broker names the permission flag instead of blaming its disk or its listeners', async (context) => {
   const nodes = await NodeProcesses.create(context, { count: 1 });
-  for (const allowed of [[], known('--allow-net', '--allow-worker', '--allow-addons')]) {
+  for (const allowed of [[], ['--allow-net', '--allow-worker', '--allow-addons']]) {
     const flags = [PERMISSION, '--allow-fs-read=*', ...allowed];
     const { remedy } = await errorOf(nodes, flags, 'start', '--config', 'server.properties');
     assert.ok(remedy.startsWith(`Remove ${PERMISSION} `), remedy);
@@ -52,9 +50,7 @@ test('a client says that the permission model denied its connection, and does no
 
 test('doctor blames the flag instead of the broker', async (context) => {
   const nodes = await NodeProcesses.start(context);
-  // Older versions do not restrict the network.
-  const denied = known('--allow-net').map(() => [PERMISSION, '--allow-fs-read=*']);
-  for (const flags of [[NO_CODE_GENERATION], ...denied]) {
+  for (const flags of [[NO_CODE_GENERATION], [PERMISSION, '--allow-fs-read=*']]) {
     const { stdout } = await runProgram(process.execPath, [...flags, MAIN, 'doctor', '--brokers', nodes.address(1)]);
     assert.match(String(stdout), RegExp(`cannot be checked: .*${flags[0]}.*\\n.*${flags[0]}`));
   }
@@ -62,8 +58,7 @@ test('doctor blames the flag instead of the broker', async (context) => {
 
 test('wait reports the flag instead of waiting for its timeout', async (context) => {
   const nodes = await NodeProcesses.start(context);
-  const denied = known('--allow-net').map(() => [PERMISSION, '--allow-fs-read=*']);
-  for (const flags of [[NO_CODE_GENERATION], ...denied]) {
+  for (const flags of [[NO_CODE_GENERATION], [PERMISSION, '--allow-fs-read=*']]) {
     const { remedy } = await errorOf(nodes, flags, 'wait', '--brokers', nodes.address(1));
     assert.ok(remedy.includes(flags[0]!), remedy);
   }

@@ -1,4 +1,7 @@
-/** Observes the TCP sockets that any library in this process creates. Node 20 has no diagnostics channel for all of them. */
+/**
+ * Observes the TCP sockets that any library in this process creates. The channel `net.client.socket` is not enough: a
+ * socket hides its peer until its `connect` event, and a server in the same process can accept the connection before that.
+ */
 import { type AsyncHook, createHook } from 'node:async_hooks';
 
 export interface SocketHandle {

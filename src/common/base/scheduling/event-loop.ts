@@ -28,7 +28,7 @@ export function eventLoopActiveMs(): number {
 export interface LoopProbe {
   /** The total time spent waiting for events. */
   idleMs(): number;
-  /** The total CPU time. Before Node 22.19, it includes the other threads. */
+  /** The total CPU time of this thread. */
   cpuMs(): number;
   /** The time spent in recent GC pauses between two monotonic timestamps. */
   gcMs(fromMs: number, toMs: number): number;
@@ -44,11 +44,10 @@ export function openLoopProbe(): LoopProbe {
   };
   const observer = new PerformanceObserver((list) => keep(list.getEntries()));
   observer.observe({ entryTypes: ['gc'] });
-  const cpuUsage = (process as { threadCpuUsage?: typeof process.cpuUsage }).threadCpuUsage ?? process.cpuUsage;
   return {
     idleMs: () => performance.nodeTiming.idleTime,
     cpuMs: () => {
-      const { user, system } = cpuUsage();
+      const { user, system } = process.threadCpuUsage();
       return (user + system) / 1000;
     },
     gcMs: (fromMs, toMs) => {

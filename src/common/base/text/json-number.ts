@@ -9,14 +9,5 @@ export function wholeNumberFromJson(value: unknown): number | undefined {
 
 /** Like `JSON.stringify`, but a bigint becomes a number with all its digits. */
 export function stringifyWithBigints(value: unknown, indent?: number): string {
-  // Node 20 lacks JSON.rawJSON, so pass the digits through as a string with a unique marker.
-  let mark: string | undefined;
-  const replace = (_name: string, each: unknown): unknown => {
-    if (typeof each !== 'bigint') return each;
-    if (Number.isSafeInteger(Number(each))) return Number(each);
-    mark ??= crypto.randomUUID();
-    return `${mark}${each}`;
-  };
-  const text = JSON.stringify(value, replace, indent);
-  return mark === undefined ? text : text.replace(new RegExp(`"${mark}(-?\\d+)"`, 'g'), '$1');
+  return JSON.stringify(value, (_name, each) => (typeof each === 'bigint' ? JSON.rawJSON(String(each)) : each), indent);
 }

@@ -4,7 +4,7 @@ import { seededRandom } from '../../base/random.ts';
 import { CODECS, compress, decompress } from './codecs.ts';
 import { freeOutput } from './free-output.ts';
 
-/** Observes the decision, so that the test also works on Node 20, which cannot free memory. */
+/** Only observes the decision, so that a test can pass the same memory again. */
 function isFreed(output, input = Buffer.alloc(1)) {
   let calls = 0;
   Object.defineProperty(output.buffer, 'transfer', { value: () => calls++, configurable: true });

@@ -3,9 +3,6 @@
  * collection releases, and those collections cost about as much as decompression itself.
  */
 
-/** Node 20 lacks `transfer`, and leaves the memory to the garbage collector. */
-type Detachable = ArrayBufferLike & { transfer?(length: number): ArrayBuffer };
-
 /** `output` must be a codec's result for `input`, and no view of it may be used afterwards. */
 export function freeOutput(output: Buffer, input: Buffer): void {
   const memory = output.buffer;
@@ -14,9 +11,9 @@ export function freeOutput(output: Buffer, input: Buffer): void {
   if (!mayBePooled && output.length > 0 && memory !== input.buffer) freeMemory(memory);
 }
 
-/** Every view of `memory` becomes empty. */
-export function freeMemory(memory: Detachable): void {
-  memory.transfer?.(0);
+/** Every view of `memory` becomes empty, unless the memory is shared between threads. */
+export function freeMemory(memory: ArrayBufferLike): void {
+  if ('transfer' in memory) memory.transfer(0);
 }
 
 /** Concatenates the decompressed parts of `input`, which must not be used afterwards. */

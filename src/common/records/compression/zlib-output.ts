@@ -1,9 +1,5 @@
+import type { ZlibOptions } from 'node:zlib';
 import { freeMemory } from './free-output.ts';
-
-export interface ZlibOptions {
-  readonly maxOutputLength: number;
-  readonly chunkSize?: number;
-}
 
 /**
  * Calls a synchronous decompressor of `node:zlib`. If the result has at most `expectedBytes`, it fits into the first chunk, and
@@ -11,7 +7,7 @@ export interface ZlibOptions {
  * leaves most of it unused is copied out.
  */
 export function decompressWithZlib(
-  decompress: (bytes: Buffer, options: ZlibOptions) => Buffer,
+  decompress: (bytes: Buffer, options: Pick<ZlibOptions, 'maxOutputLength' | 'chunkSize'>) => Buffer,
   bytes: Buffer,
   maxBytes: number,
   expectedBytes: number,

@@ -1,6 +1,6 @@
 /**
  * Reads the frame and block headers of zstd data (RFC 8878) without decompressing it, to find the end of each frame and
- * its maximum decompressed size. This protects against decompression bombs if the decoder has no limit.
+ * its maximum decompressed size.
  */
 import { CorruptRecords } from '../corrupt-records.ts';
 

@@ -2,7 +2,7 @@
  * Imports schemas from the registry of a source that does not expose `_schemas`. Between imports the local registry is
  * read-only, so that it assigns no IDs of its own.
  */
-import { rootCertificates } from 'node:tls';
+
 import { RegistryClient } from '../../../client/schemas/registry-client.ts';
 import { readContents } from '../../../client/schemas/registry-contents.ts';
 import {
@@ -12,6 +12,7 @@ import {
   planImport,
 } from '../../../client/schemas/registry-import.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
+import { publicAuthorities } from '../../../common/security/tls/public-authorities.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { MirrorJob } from '../parts.ts';
 import { type Deletions, planDeletions, subjectsOfSource } from './deleted-schemas.ts';
@@ -122,7 +123,7 @@ export async function releaseSchemas(job: MirrorJob, open: OpenRegistry): Promis
 function registryTls({ login: { tls } }: MirrorJob) {
   if (tls === undefined) return undefined;
   const { ca, cert, key, passphrase } = tls;
-  return { ca: ca === undefined ? undefined : [ca, ...rootCertificates], cert, key, passphrase };
+  return { ca: ca === undefined ? undefined : [ca, ...publicAuthorities()], cert, key, passphrase };
 }
 
 function isReleased({ mirror, store }: MirrorJob): boolean {

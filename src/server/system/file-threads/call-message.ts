@@ -17,7 +17,7 @@ export interface ResultMessage {
 const blockingDisk: FileSystem = {
   ...disk,
   removeTree: async (path) => rmSync(path, { recursive: true, force: true }),
-  volume: async (path) => volumeSize(path, statfsSync(path)),
+  volume: async (path) => volumeSize(statfsSync(path)),
 };
 
 export function encodeCall(call: FileCall): CallMessage {

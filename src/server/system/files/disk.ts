@@ -338,11 +338,11 @@ function isDirectory(path: string): boolean {
 }
 
 async function volume(path: string): Promise<{ totalBytes: number; usableBytes: number }> {
-  return volumeSize(path, await statfs(path));
+  return volumeSize(await statfs(path));
 }
 
 function usableBytes(path: string): number {
-  return volumeSize(path, statfsSync(path)).usableBytes;
+  return volumeSize(statfsSync(path)).usableBytes;
 }
 
 export const disk: FileSystem = {

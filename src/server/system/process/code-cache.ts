@@ -36,10 +36,6 @@ const MAX_USER_CACHES = 4;
 const SAVE = Symbol.for('sluice.saveCodeCache');
 const shared = globalThis as { [SAVE]?: () => Promise<void> };
 
-/** Node 20 has resizable buffers, but the types of ES2023 do not. */
-type Resizable = ArrayBuffer & { resize(bytes: number): void };
-const Resizable = ArrayBuffer as unknown as new (bytes: number, options: { maxByteLength: number }) => Resizable;
-
 export function startFilesIn(directory: string): string[] {
   return JSON.parse(readFileSync(join(directory, START_FILES), 'utf8')).map((name: string) => join(directory, name));
 }
@@ -116,7 +112,7 @@ function compile(path: string, cachedData: Buffer | undefined): Script {
   return new Script(source, { filename: path, cachedData });
 }
 
-function readCodeCache(path: string): Buffer<Resizable> | undefined {
+function readCodeCache(path: string): Buffer<ArrayBuffer> | undefined {
   try {
     return readResizable(path);
   } catch {
@@ -139,7 +135,7 @@ function userCachePath(paths: readonly string[]): string | undefined {
 }
 
 /** With `sudo`, the home directory may be that of another user, whose code must not run. */
-function readUserCache(path: string | undefined): Buffer<Resizable> | undefined {
+function readUserCache(path: string | undefined): Buffer<ArrayBuffer> | undefined {
   return path !== undefined && isOwn(dirname(path)) && isOwn(path) ? readCodeCache(path) : undefined;
 }
 
@@ -175,12 +171,12 @@ async function saveUserCache(scripts: readonly Script[], path: string): Promise<
  * Reads a file between two ASCII texts. `buffer.resize(0)` returns the memory to the system at once. An ordinary buffer
  * would stay until a garbage collection, and so would the parts of a joined string.
  */
-function readResizable(path: string, prefix = '', suffix = ''): Buffer<Resizable> {
+function readResizable(path: string, prefix = '', suffix = ''): Buffer<ArrayBuffer> {
   const fd = openSync(path, 'r');
   try {
     const end = prefix.length + fstatSync(fd).size;
     const length = end + suffix.length;
-    const bytes = Buffer.from(new Resizable(length, { maxByteLength: length }));
+    const bytes = Buffer.from(new ArrayBuffer(length, { maxByteLength: length }));
     for (let at = bytes.write(prefix); at < end;) {
       const count = readSync(fd, bytes, at, end - at, null);
       if (count === 0) throw new Error(`${path} became shorter while it was read`);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 const skip = process.platform === 'win32' && 'a shell script stands in for cmd.exe';
-const MODULE = new URL(import.meta.url.replace('.test.', '.'));
+const MODULE = import.meta.resolve('./foreground-command.ts');
 
 /** Runs the command in a process that believes that it is on Windows. Its cmd.exe prints the command line and exits with 7. */
 function runOnWindows(directory: string, command: string, args: string[]): string {

@@ -7,7 +7,7 @@ export function heapBudgetBytes(
   flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
   shareBytes = memoryLimits().heapBytes,
 ): number {
-  // V8's limit includes the young generation, which keeps nothing for long: 192 MiB in Node 24.
+  // V8's limit includes the young generation, which keeps nothing for long.
   const oldMiB = Number(/.*--max[-_]old[-_]space[-_]size=(\d+)/.exec(flags)?.[1]);
   return Math.min(getHeapStatistics().heap_size_limit, oldMiB * 2 ** 20 || shareBytes);
 }

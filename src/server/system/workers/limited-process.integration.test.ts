@@ -8,14 +8,8 @@ import { pathToFileURL } from 'node:url';
 import { fileBeside } from '../process/installation.ts';
 
 const WORKER = fileBeside(import.meta.url, 'stubborn-worker.test-support');
-const PERMISSION = process.allowedNodeEnvironmentFlags.has('--permission')
-  ? '--permission'
-  : '--experimental-permission';
-/** Newer releases of Node restrict the network too. */
-const ALLOWED = [
-  '--allow-fs-read=*',
-  ...['--allow-net'].filter((flag) => process.allowedNodeEnvironmentFlags.has(flag)),
-];
+const PERMISSION = '--permission';
+const ALLOWED = ['--allow-fs-read=*', '--allow-net'];
 
 /** What systemd does to hide a file: it stays, but is /dev/null. */
 const MASK_SHELL = `

@@ -93,7 +93,6 @@ function startChild({ file, maxHeapMiB }: { readonly file: string; readonly maxH
     `--max-old-space-size=${maxHeapMiB}`,
     `--max-semi-space-size=${Math.min(MAX_SEMI_SPACE_MIB, workerSemiSpaceMiB)}`,
     ...flags,
-    ...(file.endsWith('.ts') ? ['--experimental-strip-types'] : []),
     installedPath(file),
     JSON.stringify(settings),
   ]);

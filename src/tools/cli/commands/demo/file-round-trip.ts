@@ -40,7 +40,6 @@ export async function roundTripFile(cluster: Cluster, topic: string, file: strin
 async function produceFile(cluster: Cluster, topic: string, file: string, signal: AbortSignal): Promise<Digest> {
   const digest = new PartitionDigest();
   const startedMs = systemClock.monotonicMs();
-  // Unlike zstd, lz4 works on Node 20 without native packages.
   await using producer = new ProducerCore(cluster, { compression: 'lz4', batchBytes: 256 * 1024 });
   let firstAcknowledged: Promise<number> | undefined;
   send: for await (const lines of readLines(readChunks(file))) {

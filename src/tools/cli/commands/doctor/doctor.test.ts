@@ -15,9 +15,9 @@ import { checkMachine, type Machine } from './machine-checks.ts';
 
 const GIB = 2 ** 30;
 const machine: Machine = {
-  nodeVersion: '20.19.0',
+  nodeVersion: '26.4.0',
   isNode: true,
-  date: '2026-04-30',
+  date: '2029-04-30',
   platform: 'linux',
   hasLibc: true,
   usesPermissionModel: false,
@@ -37,17 +37,13 @@ function problems(look: (findings: Findings) => void): string[] {
 }
 
 describe('machine checks', () => {
-  it('find an old Node version, a missing koffi and a low file limit', () => {
+  it('find a Node version past its end of life, a missing koffi and a low file limit', () => {
     const found = (change: Partial<Machine>) =>
       problems((findings) => checkMachine({ ...machine, ...change }, findings));
     assert.deepEqual(found({}), []);
-    assert.deepEqual(found({ nodeVersion: '20.18.3' }), ['error node']);
-    assert.deepEqual(found({ nodeVersion: '22.1.0' }), []);
-    const date = '2026-05-01';
-    for (const nodeVersion of ['20.19.0', '23.11.0'])
-      assert.deepEqual(found({ nodeVersion, date }), ['note node-end-of-life']);
-    for (const other of [{ nodeVersion: '22.1.0' }, { nodeVersion: '99.0.0' }, { isNode: false }])
-      assert.deepEqual(found({ ...other, date }), []);
+    const date = '2029-05-01';
+    assert.deepEqual(found({ date }), ['note node-end-of-life']);
+    for (const other of [{ nodeVersion: '99.0.0' }, { isNode: false }]) assert.deepEqual(found({ ...other, date }), []);
     assert.deepEqual(found({ hasLibc: false }), ['warning native']);
     assert.deepEqual(found({ hasLibc: false, platform: 'darwin' }), ['note native']);
     assert.deepEqual(found({ hasIsal: false }), ['note checksums']);

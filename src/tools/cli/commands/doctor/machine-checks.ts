@@ -10,17 +10,8 @@ import { formatBytes } from '../../output/progress.ts';
 /** A broker uses half of its file descriptors for log files and the rest for connections. */
 const MIN_DESCRIPTORS = 8192;
 const MIN_FREE_MEMORY_BYTES = 256 * 2 ** 20;
-const MIN_NODE_VERSION = [20, 19] as const;
 /** From the schedule in nodejs/Release. Newer lines get no note. */
-const NODE_END_OF_LIFE: Readonly<Record<number, string>> = {
-  20: '2026-04-30',
-  21: '2024-06-01',
-  22: '2027-04-30',
-  23: '2025-06-01',
-  24: '2028-04-30',
-  25: '2026-06-01',
-  26: '2029-04-30',
-};
+const NODE_END_OF_LIFE: Readonly<Record<number, string>> = { 26: '2029-04-30' };
 
 export interface Machine {
   readonly nodeVersion: string;
@@ -62,11 +53,8 @@ function descriptorLimit(): number | undefined {
 
 export function checkMachine(machine: Machine, findings: Findings): void {
   const { nodeVersion, platform, hasLibc, descriptors, memory } = machine;
-  const [major = 0, minor = 0] = nodeVersion.split('.').map(Number);
-  if (major < MIN_NODE_VERSION[0] || (major === MIN_NODE_VERSION[0] && minor < MIN_NODE_VERSION[1])) {
-    const remedy = `Install Node ${MIN_NODE_VERSION.join('.')} or later.`;
-    findings.error('node', `Node ${nodeVersion} is too old`, remedy);
-  } else findings.ok('node', `Node ${nodeVersion}`);
+  const major = Number.parseInt(nodeVersion, 10);
+  findings.ok('node', `Node ${nodeVersion}`);
   const endOfLife = machine.isNode ? NODE_END_OF_LIFE[major] : undefined;
   if (endOfLife !== undefined && endOfLife < machine.date) {
     const message = `Node ${major} reached its end of life on ${endOfLife}, and no longer gets security fixes`;
