@@ -1,5 +1,7 @@
 /** Snapshots a value so that it can be encoded later. Unlike `structuredClone`, this preserves Buffers and classes. */
+
 import { inspect, types } from 'node:util';
+import { isInstant } from '../../common/base/instant.ts';
 import type { SerdeSettings } from './serde-settings.ts';
 
 /**
@@ -43,6 +45,7 @@ class ValueCopier {
   #begin(value: object, nesting: number): object {
     if (ArrayBuffer.isView(value)) return types.isUint8Array(value) ? Buffer.from(value) : structuredClone(value);
     if (types.isDate(value)) return new Date(value);
+    if (isInstant(value)) return value;
     const settings = this.#settings;
     const usesToJson = settings?.type === 'JSON' && typeof (value as Partial<Date>).toJSON === 'function';
     if (!usesToJson && (value instanceof Map || types.isMap(value))) return this.#map(value, nesting);

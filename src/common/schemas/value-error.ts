@@ -1,4 +1,5 @@
 import { isBytes } from '../base/bytes/is-bytes.ts';
+import { isInstant } from '../base/instant.ts';
 import { clipText } from '../base/text/clip-text.ts';
 import { ExactNumber } from './exact-json.ts';
 
@@ -30,5 +31,6 @@ function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(clipText(value));
   if (value instanceof ExactNumber || typeof value !== 'object' || value === null) return clipText(String(value));
   if (isBytes(value)) return `${value.length} bytes`;
+  if (isInstant(value)) return 'a Temporal.Instant';
   return Array.isArray(value) ? 'an array' : value instanceof Date ? 'a Date' : 'an object';
 }

@@ -324,3 +324,16 @@ test('a compatible newer schema reads boundary values exactly, or fails with an 
   });
   assert.ok(counts.equal > counts.refused && counts.refused > 100, JSON.stringify(counts));
 });
+
+test('a Temporal.Instant is written exactly, or rejected', () => {
+  const precise = new Temporal.Instant(-1_000_001_000n);
+  assertCarried(precise, -1_000_001_000n, NANOS);
+  assertCarried(precise, -1_000_001n, MICROS);
+  assertCarried(precise, -1_000_001n, ['null', 'string', MICROS, record('Empty')]);
+  assertCarried(precise, /rounded to whole milliseconds/, MILLIS);
+  assertCarried(precise.round('millisecond'), new Date(-1000), ['null', MILLIS]);
+  assertCarried(Temporal.Instant.from('1969-12-31T00:00Z'), '1969-12-31', DATE);
+  assertCarried(new Temporal.Instant(1n), /an instant at midnight in UTC/, DATE);
+  for (const type of ['string', 'long', record('Empty'), { type: 'map', values: 'int' }])
+    assertCarried(precise, /a Temporal.Instant/, type);
+});

@@ -1,9 +1,11 @@
 /** Dates, times of day and timestamps. */
 
+import { isInstant } from '../../base/instant.ts';
 import { ValueError } from '../value-error.ts';
 import type { LogicalType } from './types.ts';
 
 const DAY_MS = 86_400_000;
+const DAY_NANOS = 86_400_000_000_000n;
 const MAX_DATE_MS = 8.64e15;
 /**
  * A value outside the range of the calendar or the day is rendered as a numeric string, so that each type maps to one
@@ -36,6 +38,10 @@ export const DATE: LogicalType = {
       const isMidnight = new Date(value).setHours(0, 0, 0, 0) === value.getTime();
       if (isMidnight && value.getDate() === value.getUTCDate()) return Math.floor(value.getTime() / DAY_MS);
       throw ValueError.expected('a date such as "2025-12-31", or a Date at midnight in UTC', value.toJSON() ?? value);
+    }
+    if (isInstant(value)) {
+      if (value.epochNanoseconds % DAY_NANOS === 0n) return value.epochNanoseconds / DAY_NANOS;
+      throw ValueError.expected('a date such as "2025-12-31", or an instant at midnight in UTC', value.toJSON());
     }
     const isCompact = typeof value === 'number' && value >= MIN_COMPACT_DAY && COMPACT_DATE.test(String(value));
     if (typeof value !== 'string' && !isCompact) return value;
@@ -73,6 +79,7 @@ export function timestamp(digits: number, isLocal: boolean): LogicalType {
   const isDate = digits === 3 && !isLocal;
   const zone = isLocal ? '' : 'Z';
   const unitsPerMs = 10n ** BigInt(digits - 3);
+  const nanosPerUnit = 10n ** BigInt(9 - digits);
   return {
     name: `${isLocal ? 'local-' : ''}timestamp-${UNITS[digits]}`,
     quantity: 'timestamp',
@@ -88,6 +95,10 @@ export function timestamp(digits: number, isLocal: boolean): LogicalType {
     write(value) {
       if (value instanceof Date && !Number.isNaN(value.getTime())) {
         return BigInt(value.getTime()) * unitsPerMs;
+      }
+      if (isInstant(value)) {
+        if (value.epochNanoseconds % nanosPerUnit === 0n) return value.epochNanoseconds / nanosPerUnit;
+        throw ValueError.expected(`an instant that is rounded to whole ${UNITS[digits]}econds`, value.toJSON());
       }
       if (typeof value !== 'string') return value;
       if (isLocal && /[+-](?!00:00)\d\d:\d\d$/.test(value))

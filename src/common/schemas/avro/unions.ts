@@ -4,6 +4,7 @@
  */
 
 import { isBytes } from '../../base/bytes/is-bytes.ts';
+import { isInstant } from '../../base/instant.ts';
 import { ExactNumber } from '../exact-json.ts';
 import { logicalTypeOf } from './logical-types.ts';
 import { type AvroType, branchName, type UnionType, type ValueStyle } from './types.ts';
@@ -80,6 +81,6 @@ export function shapeOfValue(value: unknown, style: ValueStyle): Shape | undefin
   if (type !== 'object') return undefined;
   if (value instanceof ExactNumber) return 'number';
   if (isBytes(value)) return 'Buffer';
-  if (value instanceof Date) return 'Date';
+  if (value instanceof Date || isInstant(value)) return 'Date';
   return Array.isArray(value) ? 'array' : 'object';
 }

@@ -164,6 +164,9 @@ test('well-known types use their standard JSON mapping, and decimals keep their 
   assert.equal(throughBytes(decimal, '{"v":"19.90"}'), '{"v":19.90}');
   const time = wellKnown('Timestamp');
   assert.deepEqual(time.decode(time.encode({ v: new Date(-1) })), { v: { seconds: -1n, nanos: 999_000_000 } });
+  assert.deepEqual(time.decode(time.encode({ v: new Temporal.Instant(-1n) })), {
+    v: { seconds: -1n, nanos: 999_999_999 },
+  });
   assert.equal(throughBytes(time, '{"v":"2025-01-01T01:00:00+01:00"}'), '{"v":"2025-01-01T00:00:00Z"}');
   for (const v of ['2025-02-30T00:00:00Z', 'today', 5])
     assert.throws(() => time.encode({ v }), /M\.v: expected a time/);

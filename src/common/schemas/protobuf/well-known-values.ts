@@ -1,5 +1,6 @@
 /** Well-known types with a special representation, as in Protobuf's JSON mapping. */
 
+import { isInstant } from '../../base/instant.ts';
 import { ExactNumber, isJsonObject } from '../exact-json.ts';
 import { ValueError } from '../value-error.ts';
 import { defaultJsonName, type Message } from './model.ts';
@@ -54,7 +55,7 @@ const TIMESTAMP: ShortForm = {
   },
   expand(value) {
     if (isPlain(value)) return value;
-    const text = value instanceof Date ? value.toJSON() : value;
+    const text = value instanceof Date || isInstant(value) ? value.toJSON() : value;
     const [, day, time, fraction = '', zone] = (typeof text === 'string' && RFC_3339.exec(text)) || [];
     const ms = Date.parse(`${day}T${time}${zone?.toUpperCase()}`);
     // Date.parse rolls February 30 over into March.

@@ -204,7 +204,7 @@ function isSet(field: Field, value: unknown): boolean {
 
 function string(value: unknown): string {
   if (typeof value !== 'string') throw ValueError.expected('a string', value);
-  if (!(value as string & { isWellFormed(): boolean }).isWellFormed())
+  if (!value.isWellFormed())
     throw new ValueError('the string contains half of a surrogate pair, which cannot be encoded as UTF-8');
   return value;
 }
