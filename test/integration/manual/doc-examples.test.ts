@@ -4,8 +4,8 @@
  * type-checked, with the names in doc-examples/names.d.ts. Blocks for Vitest and Jest are run by
  * ../../compat/test-runners.test.ts, and programs that the page starts with `$ node NAME` by doc-terminals.test.ts. The
  * examples of doc comments count as fragments. The services that need PostgreSQL are run by
- * ../../compat/documented-service.test.ts, and `js service` by ../../compat/exactly-once-handler.test.ts, chunked-loop.test.ts
- * and lookup-table.test.ts.
+ * ../../compat/documented-service.test.ts and ../../compat/database-offsets.test.ts, and `js service` by
+ * ../../compat/exactly-once-handler.test.ts, chunked-loop.test.ts and lookup-table.test.ts.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
