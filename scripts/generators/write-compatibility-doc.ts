@@ -73,8 +73,9 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
   waits for an fsync by default, so a power failure loses acknowledged records. An explicit \`flush.messages\` or
   \`log.flush.interval.messages\` [opts out](../guides/deployment.md#power-failures-and-fsync).
 - **New topics are replicated by default.** Unless \`default.replication.factor\` is set, a topic gets
-  [one replica per broker, up to three](cluster-behavior.md#replication-factor-of-new-topics), and with three also the topic config
-  \`min.insync.replicas=2\`. Kafka gives it one replica. DescribeConfigs still reports 1 as the default of the broker option.
+  [one replica per broker, up to three](cluster-behavior.md#replication-factor-of-new-topics). Kafka gives it one replica.
+- **A partition with three or more replicas needs two in sync by default.** Kafka's default is 1. Unlike in Kafka, a replica that is being
+  added [does not raise the minimum](cluster-behavior.md#minimum-in-sync-replicas) until it has caught up.
 - **Share groups skip aborted records,** because \`share.isolation.level\` defaults to \`read_committed\`. Kafka's default is
   \`read_uncommitted\`.
 - **Records that have already expired when they arrive** are [kept for \`retention.ms\` from their arrival](cluster-behavior.md#retention-timestamps-and-clock-changes).

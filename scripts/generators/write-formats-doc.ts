@@ -171,6 +171,8 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
       'sluice.tiered.storage':
         'Indicates that the broker runs Sluice rather than Apache Kafka and has an object store configured.',
       'sluice.one.replica.per.host': 'Indicates that `sluice.one.replica.per.host` is enabled on the broker.',
+      'sluice.derived.min.isr':
+        'Indicates that the broker requires two in-sync replicas by default for a partition with three or more replicas.',
       'sluice.volume:*':
         "Stores the log directory's depth below its mount point, plus one, in the `maxSupportedVersion` field.",
       'order of features':

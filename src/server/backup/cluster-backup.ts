@@ -10,6 +10,7 @@ import { partitionName, type Timestamp, type TopicPartition } from '../../common
 import { ZERO_UUID } from '../../common/base/uuid.ts';
 import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import { ATTACHMENT_CONFIG } from '../config/attachment.ts';
+import { MIN_IN_SYNC } from '../config/min-isr.ts';
 import { RESTORE_ID_CONFIG } from '../state/config-policies.ts';
 import { memoryLimits } from '../system/process/memory-limits.ts';
 import type { Commit } from './consistency/commits.ts';
@@ -179,6 +180,9 @@ export class ClusterBackup {
         this.#leaveOut(name, 'it is attached from an object store');
       else {
         const effectiveConfigs = Object.fromEntries([...values].filter(([key]) => EFFECTIVE_CONFIGS.includes(key)));
+        // The default depends on the replica count, so a restore must not store it with the topic.
+        if (described.entries.some((entry) => entry.name === MIN_IN_SYNC && entry.source === 'default'))
+          delete effectiveConfigs[MIN_IN_SYNC];
         // Use the smallest count, because a partition has extra replicas during a reassignment.
         const replicationFactor = partitions.reduce(
           (least, { replicas }) => Math.min(least, replicas.length),

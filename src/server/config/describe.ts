@@ -14,6 +14,7 @@ import {
   isGroupOption,
   textGroupOptions,
 } from './group-config.ts';
+import { DERIVED_MIN_ISR, derivesMinIsr, inheritedMinIsr, MIN_IN_SYNC, minIsrOf } from './min-isr.ts';
 import { isMirrorConfig } from './mirrors.ts';
 import { canonicalText, isSensitive, type Option, type OptionType } from './option.ts';
 import { flushesSoleReplica, resolveTopicConfig } from './topic-config.ts';
@@ -74,6 +75,13 @@ export interface DescribeOptions {
 interface TopicDescribeOptions extends DescribeOptions {
   /** Whether every partition has one replica, which changes the default of `flush.messages`. */
   readonly isUnreplicated?: boolean;
+  /** The highest replica count of a partition, which determines the default of `min.insync.replicas`. */
+  readonly replicas?: number;
+}
+
+interface BrokerDescribeOptions extends DescribeOptions {
+  /** The replica count that a new topic gets unless `default.replication.factor` is set. */
+  readonly defaultReplicas?: number;
 }
 
 /** Describes a topic. `overrides` are its own values. */
@@ -93,11 +101,22 @@ export function describeTopicConfigs(
       const synonym = { name: 'log.flush.interval.messages', value: '1', source: CONFIG_SOURCE.DEFAULT };
       return entry(name, option, synonym.value, [synonym], false, options);
     }
+    if (name === MIN_IN_SYNC && hasDerivedMinIsr(broker, options)) {
+      // The cluster-wide 1 is left out, because tools take the next synonym for the result of a reset.
+      const own = overrides.has(name) ? [{ name, value: config.text(name), source: CONFIG_SOURCE.TOPIC }] : [];
+      const synonyms = [...own, { name, value: String(DERIVED_MIN_ISR), source: CONFIG_SOURCE.DEFAULT }];
+      return entry(name, option, synonyms[0]!.value, synonyms, false, options);
+    }
     const value = isSensitive(option) ? null : config.text(name);
     const synonyms = topicSynonymList(broker, overrides, name, value);
     // MirrorMaker does not copy read-only configs.
     return entry(name, option, value, synonyms, name === ATTACHMENT_CONFIG || isMirrorConfig(name), options);
   });
+}
+
+function hasDerivedMinIsr(broker: BrokerConfig, { replicas = 1 }: TopicDescribeOptions): boolean {
+  const setting = inheritedMinIsr(broker.get(MIN_IN_SYNC), derivesMinIsr(broker));
+  return setting === 'derived' && minIsrOf(setting, replicas) === DERIVED_MIN_ISR;
 }
 
 /** Describes a group. `overrides` are its own values. */
@@ -160,13 +179,17 @@ const THROTTLE_RATES: ReadonlySet<string> = new Set([
 ]);
 
 /** Describes this broker's configs, including listener-specific values and cluster-wide defaults. */
-export function describeBrokerConfigs(broker: BrokerConfig, options: DescribeOptions = {}): ConfigEntry[] {
+export function describeBrokerConfigs(broker: BrokerConfig, options: BrokerDescribeOptions = {}): ConfigEntry[] {
   const others = [...broker.given.keys(), ...broker.dynamic.perBroker.keys(), ...broker.dynamic.clusterDefault.keys()];
   const listenerNames = new Set(others.filter((name) => !Object.hasOwn(brokerOptions, name)));
   const names = [...brokerOptionNames, ...listenerNames]
     .filter(wantedNames(options))
     .filter((name) => !THROTTLE_RATES.has(name) || broker.hasExplicitValue(name));
   return names.map((name) => {
+    if (name === 'default.replication.factor' && !broker.hasExplicitValue(name)) {
+      const value = String(options.defaultReplicas ?? 1);
+      return brokerEntry(name, value, [{ name, value, source: CONFIG_SOURCE.DEFAULT }], options);
+    }
     const option = findBrokerOption(name);
     const raw = broker.text(name);
     const value = option === undefined || raw === null ? raw : canonicalText(option, raw);

@@ -7,6 +7,7 @@ import type { BrokerConfig } from './broker-config.ts';
 import type { BrokerOptionName } from './broker-options.ts';
 import { rejectionOf } from './effect.ts';
 import { unknownTopicOptionError } from './hints.ts';
+import { derivesMinIsr, inheritedMinIsr, MIN_IN_SYNC, type MinIsrSetting } from './min-isr.ts';
 import { canonicalText, numberText, type Option, type OptionValue, parseValue } from './option.ts';
 import { isTieredStorageEnabled, localRetentionProblem } from './tiered-storage.ts';
 import {
@@ -22,6 +23,8 @@ export interface TopicConfig {
   get<N extends TopicOptionName>(name: N): TopicOptionValue<N>;
   /** The effective value as text, formatted like Kafka's. Null if unset. */
   text(name: TopicOptionName): string | null;
+  /** The minimum ISR that this broker enforces. Unlike `get`, it takes the derived default into account. */
+  minIsr(): MinIsrSetting;
   /** The topic's own values. */
   readonly overrides: ReadonlyMap<string, string>;
 }
@@ -46,7 +49,11 @@ export function resolveTopicConfig(broker: BrokerConfig, overrides: ReadonlyMap<
     const synonym = topicSynonyms[name];
     return synonym === undefined ? topicOptions[name].default : brokerText(broker, synonym, topicOptions[name]);
   };
-  return { get: get as TopicConfig['get'], text, overrides };
+  const minIsr = (): MinIsrSetting => {
+    const value = get(MIN_IN_SYNC) as number;
+    return overrides.has(MIN_IN_SYNC) ? value : inheritedMinIsr(value, derivesMinIsr(broker));
+  };
+  return { get: get as TopicConfig['get'], text, minIsr, overrides };
 }
 
 /** Whether `flush.messages` is left to its default, which is 1 for a partition with one replica. */

@@ -125,7 +125,7 @@ export const topicOptions = {
   'min.compaction.lag.ms': long({ default: 0, min: 0 }, 'Minimum age of a record before it is compacted.'),
   'min.insync.replicas': int(
     { default: 1, min: 1 },
-    'Minimum number of in-sync replicas required for a write with acks=all to succeed.',
+    'Minimum number of in-sync replicas required for a write with acks=all to succeed. Unless the brokers set it, it is 2 for a partition with three or more replicas, and otherwise 1.',
   ),
   preallocate: bool(
     { default: false, effect: logOptions['log.preallocate'].effect },

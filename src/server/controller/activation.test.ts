@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
+import { MIN_IN_SYNC } from '../config/min-isr.ts';
 import { type MetadataImage, NO_LEADER, RESOURCE_TYPE } from '../metadata/image.ts';
 import { newRecord } from '../metadata/records.ts';
 import { activationRecords } from './activation.ts';
@@ -8,7 +9,7 @@ import { withCluster } from './controller.test-support.ts';
 import { leaderlessRecords } from './elections.ts';
 import { minInSyncByNode } from './eligible-leaders.ts';
 import { after, config, type ImageSpec, imageOf, partitionOf, TOPIC } from './image.test-support.ts';
-import { clusterMinInSync, ELR_FEATURE, MIN_IN_SYNC, partitionRules } from './partition-rules.ts';
+import { clusterMinInSync, ELR_FEATURE, partitionRules } from './partition-rules.ts';
 import { PendingImage } from './pending-image.ts';
 
 const TWO = loadBrokerConfig({ overrides: { [MIN_IN_SYNC]: '2' } });
@@ -78,6 +79,6 @@ describe('controller activation', () => {
 
   it('applies the stored min.insync.replicas even before it is committed', () => {
     const image = after(formatted({ partitions: [SHRUNK] }), [setFor('', '1')]);
-    assert.equal(partitionRules(image, image.topics.byName.get(TOPIC)!, TWO).minInSync, 1);
+    assert.equal(partitionRules(image, image.topics.byName.get(TOPIC)!, TWO).minIsr, 1);
   });
 });

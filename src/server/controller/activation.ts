@@ -5,11 +5,13 @@
  * Eligible leader replicas (KIP-966) require that no leader acknowledges records with a smaller ISR than the controller
  * assumes. `min.insync.replicas` is therefore stored cluster-wide, where it overrides each node's config file.
  */
+
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { MIN_IN_SYNC } from '../config/min-isr.ts';
 import { type MetadataImage, NO_LEADER, topicConfigsOf } from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { minInSyncByNode, minInSyncRecords } from './eligible-leaders.ts';
-import { clusterMinInSync, keepsEligibleLeaders, MIN_IN_SYNC } from './partition-rules.ts';
+import { clusterMinInSync, keepsEligibleLeaders } from './partition-rules.ts';
 
 export function activationRecords(image: MetadataImage, config: BrokerConfig): MetadataRecord[] {
   if (!keepsEligibleLeaders(image)) return [];

@@ -2,13 +2,15 @@
  * Config rules that apply when eligible leader replicas (ELR, KIP-966) are enabled: all brokers must use the same
  * `min.insync.replicas`, and changing it clears the ELR.
  */
+
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { MIN_IN_SYNC } from '../config/min-isr.ts';
 import { resourceOfConfigKey } from '../metadata/config-resource.ts';
 import { emptyImage, type MetadataImage, NO_LEADER, RESOURCE_TYPE } from '../metadata/image.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { type ApiError, apiError } from './api-error.ts';
-import { clusterMinInSync, ELR_FEATURE, keepsEligibleLeaders, MIN_IN_SYNC } from './partition-rules.ts';
+import { clusterMinInSync, ELR_FEATURE, keepsEligibleLeaders } from './partition-rules.ts';
 
 /** For new clusters: enables the feature, with the `min.insync.replicas` of this configuration. */
 export function eligibleLeaderRecords(config: BrokerConfig): MetadataRecord[] {

@@ -3,14 +3,16 @@
  * running reassignment depend on each other, so all changes go through this file, as through Kafka's
  * PartitionChangeBuilder.
  */
+
 import type { BrokerId } from '../../common/base/units.ts';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import type { PartitionChangeRecord } from '../../common/protocol/state/metadata-records.ts';
+import { minIsrOf } from '../config/min-isr.ts';
 import { LEADER_RECOVERY, NO_LEADER, type PartitionImage, type TopicImage } from '../metadata/image.ts';
 import { mergePartition } from '../metadata/image-builder.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { directoryOf } from './log-directories.ts';
-import type { PartitionRules } from './partition-rules.ts';
+import { ownReplicaCount, type PartitionRules } from './partition-rules.ts';
 
 /**
  * Which replica an election chooses:
@@ -98,7 +100,7 @@ function fieldsOf(partition: PartitionImage, target: PartitionTarget, rules: Par
     fields.leader = elected.leader;
     if (eligible.includes(elected.leader)) {
       isr = [elected.leader];
-      eligible = rules.minInSync > 1 ? eligible.filter((id) => id !== elected.leader) : [];
+      eligible = minInSync(assignment, rules) > 1 ? eligible.filter((id) => id !== elected.leader) : [];
     }
     if (elected.unclean) {
       isr = [elected.leader];
@@ -135,7 +137,7 @@ function fieldsOf(partition: PartitionImage, target: PartitionTarget, rules: Par
  * replicas must be in sync. Unlike in Kafka, it also waits if removing in-sync replicas would leave fewer than
  * `min.insync.replicas`, because that would block producers.
  */
-function completeReassignment({ minInSync }: PartitionRules, assignment: Assignment): Assignment {
+function completeReassignment({ minIsr }: PartitionRules, assignment: Assignment): Assignment {
   const { addingReplicas: adding, removingReplicas: removing } = assignment;
   if (adding.length === 0 && removing.length === 0) return assignment;
   const isr = assignment.isr.filter((id) => !removing.includes(id));
@@ -143,7 +145,7 @@ function completeReassignment({ minInSync }: PartitionRules, assignment: Assignm
   if (isr.length === 0 || replicas.length === 0) return assignment;
   const mustBeInSync = adding.length < removing.length ? replicas : adding;
   if (!mustBeInSync.every((id) => isr.includes(id))) return assignment;
-  if (isr.length < Math.min(minInSync, replicas.length, assignment.isr.length)) return assignment;
+  if (isr.length < Math.min(minIsrOf(minIsr, replicas.length), assignment.isr.length)) return assignment;
   return { isr, replicas, removingReplicas: [], addingReplicas: [] };
 }
 
@@ -153,16 +155,21 @@ function completeReassignment({ minInSync }: PartitionRules, assignment: Assignm
  */
 function eligibleReplicas(
   partition: PartitionImage,
-  { isr, replicas }: Assignment,
+  assignment: Assignment,
   unclean: BrokerId | undefined,
   rules: PartitionRules,
 ): readonly BrokerId[] {
   if (!rules.eligibleLeaders) return partition.eligibleLeaderReplicas;
-  if (isr.length >= rules.minInSync) return [];
+  const { isr, replicas } = assignment;
+  if (isr.length >= minInSync(assignment, rules)) return [];
   const candidates = new Set([...partition.eligibleLeaderReplicas, ...partition.isr]);
   return [...candidates]
     .filter((id) => !isr.includes(id) && id !== unclean && replicas.includes(id))
     .sort((left, right) => left - right);
+}
+
+function minInSync(assignment: Assignment, { minIsr }: PartitionRules): number {
+  return minIsrOf(minIsr, ownReplicaCount(assignment));
 }
 
 interface Candidates extends Pick<Assignment, 'isr' | 'replicas'> {

@@ -3,11 +3,13 @@
 import type { BrokerId } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { inheritedMinIsr, MIN_IN_SYNC, type MinIsrSetting } from '../config/min-isr.ts';
 import { resolveTopicConfig } from '../config/topic-config.ts';
 import {
   configsOf,
   isActiveBroker,
   type MetadataImage,
+  type PartitionImage,
   RESOURCE_TYPE,
   type TopicImage,
   topicConfigsOf,
@@ -15,14 +17,13 @@ import {
 import { ELR_FEATURE, supports } from '../metadata/metadata-version.ts';
 import { needsCleanElection } from '../state/topic-policy.ts';
 import { defaultDirectory, isOnlineDirectory } from './log-directories.ts';
+import { allBrokersDeriveMinIsr } from './min-isr-feature.ts';
 
 export { ELR_FEATURE };
 
-export const MIN_IN_SYNC = 'min.insync.replicas';
-
 export interface PartitionRules {
-  /** `min.insync.replicas`, but at most the number of replicas. */
-  readonly minInSync: number;
+  /** Never higher than the setting that any leader enforces. */
+  readonly minIsr: MinIsrSetting;
   readonly eligibleLeaders: boolean;
   /** Whether shrinking the ISR bumps the leader epoch. */
   readonly isrShrinkEndsEpoch: boolean;
@@ -44,6 +45,11 @@ export function clusterMinInSync(image: MetadataImage): number | undefined {
   return stored === undefined ? undefined : Number(stored);
 }
 
+/** The replica count that the controller bases a minimum ISR on. A leader counts at least these replicas. */
+export function ownReplicaCount(partition: Pick<PartitionImage, 'replicas' | 'addingReplicas'>): number {
+  return partition.replicas.length - partition.addingReplicas.length;
+}
+
 /** `isUp` replaces the state in the image, for example while a broker is being fenced. */
 export function partitionRules(
   image: MetadataImage,
@@ -54,9 +60,11 @@ export function partitionRules(
   const own = topicConfigsOf(image, topic.name);
   const topicConfig = resolveTopicConfig(config, own);
   // `config` reflects a new cluster-wide value only once it is committed, but decisions must follow log order.
-  const minInSync = (own.has(MIN_IN_SYNC) ? undefined : clusterMinInSync(image)) ?? topicConfig.get(MIN_IN_SYNC);
+  const minIsr = own.has(MIN_IN_SYNC)
+    ? topicConfig.get(MIN_IN_SYNC)
+    : inheritedMinIsr(clusterMinInSync(image) ?? config.get(MIN_IN_SYNC), allBrokersDeriveMinIsr(image));
   return {
-    minInSync: Math.min(minInSync, topic.partitions[0]?.replicas.length ?? 1),
+    minIsr,
     eligibleLeaders: keepsEligibleLeaders(image),
     isrShrinkEndsEpoch: !supports(image, 'isrShrinkInSameEpoch'),
     uncleanElection: topicConfig.get('unclean.leader.election.enable') && !needsCleanElection(topic.name, own),

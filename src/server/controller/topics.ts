@@ -149,7 +149,8 @@ function createTopic(
   if (nameInMetrics !== undefined) granted.metricNames.set(nameInMetrics, topic.name);
   const topicId = newUuid(random);
   const overrides = new Map(configs.changes.map(({ name, value }) => [name, value ?? '']));
-  const described = describeTopicConfigs(config, overrides, { isUnreplicated: assignments[0]!.length === 1 });
+  const replicas = assignments[0]!.length;
+  const described = describeTopicConfigs(config, overrides, { isUnreplicated: replicas === 1, replicas });
   described.sort((left, right) => (left.name < right.name ? -1 : 1));
   return {
     records: [

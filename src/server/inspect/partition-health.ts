@@ -4,6 +4,7 @@
  */
 
 import type { BrokerId } from '../../common/base/units.ts';
+import { type MinIsrSetting, minIsrOf } from '../config/min-isr.ts';
 
 export interface PartitionReplicas {
   readonly replicas: readonly BrokerId[];
@@ -13,7 +14,7 @@ export interface PartitionReplicas {
 }
 
 export interface HealthOptions {
-  readonly minIsr?: number | undefined;
+  readonly minIsr?: MinIsrSetting | undefined;
   /** Brokers that do not respond. They stay in the ISR until a controller removes them. */
   readonly silent?: ReadonlySet<BrokerId> | undefined;
 }
@@ -32,8 +33,8 @@ export function partitionHealth(
 ): PartitionHealth {
   const replicationFactor = replicas.filter((id) => !adding?.includes(id)).length;
   const inSyncCount = inSync.filter((id) => !silent?.has(id)).length;
-  // Brokers cap min.insync.replicas at the partition's replica count.
-  const required = Math.min(minIsr, replicas.length);
+  // A replica that is being added counts toward the minimum once it is in sync.
+  const required = minIsrOf(minIsr, replicas.filter((id) => !adding?.includes(id) || inSync.includes(id)).length);
   return {
     replicationFactor,
     isUnderReplicated: inSyncCount < replicationFactor,

@@ -21,6 +21,7 @@ import {
   SECURITY_PROTOCOL_IDS,
 } from '../config/listeners.ts';
 import { explicitReplicationFactors } from '../config/system-topics.ts';
+import { minIsrFeatures } from '../controller/min-isr-feature.ts';
 import { supportedFeatures } from '../controller/registration.ts';
 import { withHostFeature } from '../controller/replica-hosts.ts';
 import { type MetadataImage, RESOURCE_TYPE } from '../metadata/image.ts';
@@ -221,6 +222,7 @@ export class BrokerRole {
       })),
       features: [
         ...withHostFeature(supportedFeatures(quorum.image()), config()),
+        ...minIsrFeatures(config()),
         ...this.#services.features.flatMap(({ advertised }) => advertised ?? []),
         ...this.#node.mounts.features(logs.directories(), last),
       ],

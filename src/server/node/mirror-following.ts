@@ -3,16 +3,12 @@
 import { SluiceError } from '../../common/base/errors.ts';
 import { SCHEMAS_TOPIC } from '../../common/config-names/system-topics.ts';
 import type { BrokerServices } from '../broker/services.ts';
-import { defaultTopicConfigs } from '../controller/default-replication.ts';
 import { Following } from '../mirror/follow/following.ts';
 import type { NodeContext } from './node-context.ts';
 
 export function createFollowing(node: NodeContext, core: { readonly services: () => BrokerServices }): Following {
   return new Following({
-    topicDefaults: {
-      replicas: () => node.config().get('default.replication.factor'),
-      configs: (replicas) => defaultTopicConfigs(replicas, core.services().quorum.image(), node.config()),
-    },
+    minReplicas: () => node.config().get('default.replication.factor'),
     openRegistry: async (beforeWrite) => {
       // Without the option, the first write would create an ordinary topic.
       const hasTopic = core.services().quorum.image().topics.byName.has(SCHEMAS_TOPIC);

@@ -32,7 +32,14 @@ describe('a newly opened partition', () => {
   });
 
   it('takes its state from the metadata image', () => {
-    const shared = { leader: 1, leaderEpoch: 2, partitionEpoch: 3, replicas: [1, 2], eligibleLeaderReplicas: [2] };
+    const shared = {
+      leader: 1,
+      leaderEpoch: 2,
+      partitionEpoch: 3,
+      replicas: [1, 2],
+      addingReplicas: [2],
+      eligibleLeaderReplicas: [2],
+    };
     const image = { ...shared, directories: ['a', 'b'], isr: [1], leaderRecoveryState: LEADER_RECOVERY.RECOVERING };
     const expected = { ...shared, directories: ['a', 'b'], inSyncReplicas: [1], isRecovering: true };
     assert.deepEqual(partitionStateOf(image), expected);

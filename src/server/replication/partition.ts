@@ -14,6 +14,7 @@ import type { Uuid } from '../../common/base/uuid.ts';
 import type { PartitionOutline } from '../../common/protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { attributes, isControl } from '../../common/records/batch.ts';
+import type { MinIsrSetting } from '../config/min-isr.ts';
 import type { TopicPolicy } from '../state/config-policies.ts';
 import {
   type AppendOutcome,
@@ -47,7 +48,7 @@ export interface PartitionOptions {
   readonly log: Log;
   readonly brokerId: BrokerId;
   readonly state: PartitionState;
-  readonly minInSyncReplicas: number;
+  readonly minInSyncReplicas: MinIsrSetting;
   /** From the checkpoint of the previous run. Default: the start of the log. */
   readonly highWatermark?: Offset;
   readonly throttle?: PartitionThrottle;
@@ -313,16 +314,16 @@ export class Partition {
     if (isInternal && options.origin === 'client' && options.produceVersion === undefined) {
       return rejectAppend(ErrorCode.INVALID_TOPIC_EXCEPTION, 'clients cannot write to an internal topic');
     }
-    const { minInSyncReplicas } = this.commits;
+    const minIsr = leadership.effectiveMinIsr(this.commits.minInSyncReplicas);
     const inSyncCount = leadership.inSync.committed.length;
-    if (requiredAcks === -1 && inSyncCount < leadership.effectiveMinIsr(minInSyncReplicas)) {
+    if (requiredAcks === -1 && inSyncCount < minIsr) {
       this.log.producers.expectRetry(batches);
       // On NOT_ENOUGH_REPLICAS, librdkafka assumes that the batch was never written, and sends it with a new producer epoch.
       return rejectAppend(
         this.log.producers.hasAppended(batches)
           ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
           : ErrorCode.NOT_ENOUGH_REPLICAS,
-        `${inSyncCount} replicas are in sync, min.insync.replicas is ${minInSyncReplicas}`,
+        `${inSyncCount} replicas are in sync, min.insync.replicas is ${minIsr}`,
       );
     }
     const skipsReplicas = requiredAcks !== -1 && options.origin === 'client' && leadership.followers.length > 0;

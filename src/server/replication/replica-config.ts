@@ -6,7 +6,7 @@ import type { ReplicaConfig } from './replicas.ts';
 export function replicaConfigOf(topic: string, config: TopicConfig): ReplicaConfig {
   return {
     log: topicLogConfig(topic, config),
-    minInSyncReplicas: config.get('min.insync.replicas'),
+    minInSyncReplicas: config.minIsr(),
     throttledLeaders: config.get('leader.replication.throttled.replicas'),
     throttledFollowers: config.get('follower.replication.throttled.replicas'),
   };

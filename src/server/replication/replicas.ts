@@ -6,6 +6,7 @@ import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import { type BrokerId, type Offset, partitionName, type TopicPartition } from '../../common/base/units.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import type { MinIsrSetting } from '../config/min-isr.ts';
 import {
   isPlain,
   type Log,
@@ -34,7 +35,7 @@ import { WatchList } from './watch-list.ts';
 /** The part of a topic's configuration that its replicas use. */
 export interface ReplicaConfig {
   readonly log: LogConfig;
-  readonly minInSyncReplicas: number;
+  readonly minInSyncReplicas: MinIsrSetting;
   /** Any replica may be elected, so a new leader does not wait for a replica with a longer log. */
   readonly prefersAvailability?: boolean;
   /** The values of leader.replication.throttled.replicas and follower.replication.throttled.replicas. */

@@ -144,6 +144,7 @@ export const SLUICE_STATE = {
     ['sluice.mirrors', 'mirror', 'feature', '2df36557', 'neither', 'repaired', 'never', 'never', 'dropped'],
     ['sluice.tiered.storage', 'tier', 'feature', 'a6113bd7', 'neither', 'repaired', 'never', 'never', 'dropped'],
     ['sluice.one.replica.per.host', 'controller', 'feature', '78167f8', 'neither', 'repaired', 'never', 'never', 'dropped'],
+    ['sluice.derived.min.isr', 'controller', 'feature', 'next', 'neither', 'repaired', 'never', 'never', 'dropped'],
     ['sluice.volume:*', 'node', 'feature', '2df36557', 'neither', 'repaired', 'never', 'never', 'dropped'],
     ['order of features', 'metadata', 'special value', '78167f8', 'neither', 'never', 'never', 'never', 'dropped'],
     ['coordinator epochs', 'metadata', 'tagged field', '2df36557', 'neither', 'accepted', 'never', 'never', 'dropped'],

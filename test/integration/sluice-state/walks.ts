@@ -152,6 +152,7 @@ export const WALKS: Walks = {
     'sluice.mirrors': FEATURE,
     'sluice.tiered.storage': FEATURE,
     'sluice.one.replica.per.host': FEATURE,
+    'sluice.derived.min.isr': FEATURE,
     'sluice.volume:*': FEATURE,
     'order of features': IN_KAFKAS,
     'coordinator epochs': FEATURE,

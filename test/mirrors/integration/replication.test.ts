@@ -25,6 +25,10 @@ test('a mirrored topic with three replicas needs two in sync, unless the mirror 
   await mirror('two', 2);
   await mirror('chosen', 3, { 'min.insync.replicas': '1' });
   await expect('three', 3, '2');
+  const [{ entries }] = await admin.describeConfigs([
+    { type: 'topic', name: 'three', options: ['min.insync.replicas'] },
+  ]);
+  assert.equal(entries[0].source, 'default');
   await expect('two', 2, '1');
   await expect('chosen', 3, '1');
   await admin.promoteMirror('three');

@@ -160,7 +160,7 @@ export const logOptions = {
   ),
   'min.insync.replicas': int(
     { default: 1, min: 1, mode: CLUSTER_WIDE },
-    "Minimum number of in-sync replicas required for a write with acks=all to succeed. The default is cluster-wide and initially comes from the first controller's configuration file. Restarting a node with a changed value in its file updates the cluster-wide default, unless you have set it with `sluice config alter broker`. Once the value is set dynamically, a node with a different value in its file logs a warning.",
+    "Minimum number of in-sync replicas required for a write with acks=all to succeed. If a broker's configuration file does not set this option, its partitions with three or more replicas require at least 2, even if the cluster-wide value is 1. The cluster-wide value overrides every file, and initially comes from the first controller's file. Restarting a node with a changed value in its file updates the cluster-wide value, unless you have set it with `sluice config alter broker`. Once the value is set dynamically, a node with a different value in its file logs a warning.",
   ),
   'unclean.leader.election.enable': bool(
     { default: false, mode: CLUSTER_WIDE },

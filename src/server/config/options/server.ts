@@ -33,7 +33,7 @@ export const serverOptions = {
   'num.partitions': int({ default: 1, min: 1 }, 'Default number of partitions for new topics.'),
   'default.replication.factor': int(
     { default: 1, min: 1, max: 32767 },
-    "Replication factor of new topics that do not specify one. If this option is not set, a topic gets one replica per broker, up to three, and with three also min.insync.replicas=2. Auto-created topics use the value in the requesting broker's configuration file, falling back to the controller's value. The _schemas topic always uses the broker's value, as do all internal topics when the controller runs Apache Kafka.",
+    "Replication factor of new topics that do not specify one. If this option is not set, a topic gets one replica per broker, up to three, and DescribeConfigs reports that number. Auto-created topics use the value in the requesting broker's configuration file, falling back to the controller's value. The _schemas topic always uses the broker's value, as do all internal topics when the controller runs Apache Kafka.",
   ),
   'max.request.partition.size.limit': int(
     { default: 2000, min: 1 },

@@ -14,12 +14,13 @@ import { attempt, type Problems } from './problems.ts';
 import { followSchemas, type OpenRegistry, releaseSchemas } from './schemas.ts';
 import { followedTopics, partitionDifference, readSourceTopics, type SourceTopics } from './source-topics.ts';
 import { followConfigs } from './topic-configs.ts';
-import { followTopics, type TopicDefaults } from './topics.ts';
+import { followTopics } from './topics.ts';
 import { Verification } from './verify.ts';
 
 interface Dependencies {
   readonly openRegistry: OpenRegistry;
-  readonly topicDefaults: TopicDefaults;
+  /** A topic with no more replicas than this in the source gets this cluster's default replication factor. */
+  readonly minReplicas: () => number;
 }
 
 interface Rounds {
@@ -48,7 +49,7 @@ export class Following {
   }
 
   plan(job: MirrorJob): Promise<MirrorPlan> {
-    return new Planner(job).plan(this.#dependencies.openRegistry, this.#dependencies.topicDefaults);
+    return new Planner(job).plan(this.#dependencies.openRegistry, this.#dependencies.minReplicas());
   }
 
   /** Runs one sync round. Rejects if the source is unreachable or is a different cluster. */
@@ -60,7 +61,7 @@ export class Following {
     if (job.mirror.isFinished) return [];
     const rounds = this.#roundsOf(job);
     const source = await readSourceTopics(job);
-    const ofTopics = await attempt(job, 'topics', () => followTopics(job, source, this.#dependencies.topicDefaults));
+    const ofTopics = await attempt(job, 'topics', () => followTopics(job, source, this.#dependencies.minReplicas()));
     const followed = followedTopics(job, source);
     const reports = followed.some((topic) => followsStart(job, topic)) ? await job.reports() : [];
     const scope = await groupScope(job, followed);

@@ -23,7 +23,7 @@ import { type OpenRegistry, planSchemas, schemaConflicts } from './schemas.ts';
 import { readGroupConfigs, readProgress } from './share-groups.ts';
 import { readSourceTopics, type SourceTopics } from './source-topics.ts';
 import { missingPermission, readConfigs } from './topic-configs.ts';
-import { newTopic, sortTopics, type TopicDefaults } from './topics.ts';
+import { newTopic, sortTopics } from './topics.ts';
 import { unknownTopics } from './unknown-names.ts';
 
 const SAMPLE_BYTES = 64 * 1024;
@@ -41,7 +41,7 @@ export class Planner {
     this.#job = job;
   }
 
-  async plan(openRegistry: OpenRegistry, defaults: TopicDefaults): Promise<MirrorPlan> {
+  async plan(openRegistry: OpenRegistry, minReplicas: number): Promise<MirrorPlan> {
     const job = this.#job;
     const source = await readSourceTopics(job);
     const { selected, missing, conflicts } = await sortTopics(job, source);
@@ -58,7 +58,7 @@ export class Planner {
     );
     const created = missing.map(({ name }) => name).filter((name) => wanted.has(name));
     const rejected = await attemptEach(job, created, String, async (name) => {
-      const topic = newTopic(job, source.get(name)!, wanted.get(name)!, defaults);
+      const topic = newTopic(job, source.get(name)!, wanted.get(name)!, minReplicas);
       return failuresOf(await createTopics(job.local, [topic], { signal: job.signal, validateOnly: true }));
     });
     const ofSettings = created.some((name) => name !== SCHEMAS_TOPIC) ? [] : await this.#checkSettings();

@@ -12,16 +12,10 @@ import { attemptEach, failuresOf, type Problems } from './problems.ts';
 import { followedTopics, partitionDifference, type SourceTopics, selectsTopic } from './source-topics.ts';
 import { readConfigs, type WantedConfigs } from './topic-configs.ts';
 
-/** What this cluster gives a new topic. */
-export interface TopicDefaults {
-  readonly replicas: () => number;
-  readonly configs: (replicas: number) => Readonly<Record<string, string>>;
-}
-
 const MAX_METADATA_WAIT_MS = 5000;
 const METADATA_POLL_MS = 10;
 
-export async function followTopics(job: MirrorJob, source: SourceTopics, defaults: TopicDefaults): Promise<Problems> {
+export async function followTopics(job: MirrorJob, source: SourceTopics, minReplicas: number): Promise<Problems> {
   const { local, signal, store } = job;
   const { missing, conflicts, emptySchemas } = await sortTopics(job, source);
   if (emptySchemas !== undefined && !isCuttingOver(job, SCHEMAS_TOPIC))
@@ -32,7 +26,7 @@ export async function followTopics(job: MirrorJob, source: SourceTopics, default
   );
   const ofNew = await attemptEach(job, [...wanted.keys()], String, async (name) => {
     const found = source.get(name)!;
-    const topic = newTopic(job, found, wanted.get(name)!, defaults);
+    const topic = newTopic(job, found, wanted.get(name)!, minReplicas);
     const configs = { ...topic.configs, [MIRROR_CONFIG]: JSON.stringify(stateOf(job, found)) };
     const failures = failuresOf(await createTopics(local, [{ ...topic, configs }], { signal }));
     if (failures.length === 0) await untilKnown(job, found);
@@ -68,17 +62,16 @@ export async function sortTopics(job: MirrorJob, source: SourceTopics) {
 }
 
 /** Some services report one replica or none, so this cluster's default replication factor is the minimum. */
-export function newTopic(job: MirrorJob, topic: TopicInfo, wanted: WantedConfigs, defaults: TopicDefaults): NewTopic {
+export function newTopic(job: MirrorJob, topic: TopicInfo, wanted: WantedConfigs, minReplicas: number): NewTopic {
   const { name, partitions } = topic;
   // Use the smallest count, because a partition has extra replicas during a reassignment.
   const replicas = Math.min(job.image().brokers.size, ...partitions.map((each) => each.replicas.length));
-  const followsSource = job.mirror.replicationFactor === null && replicas > defaults.replicas();
+  const followsSource = job.mirror.replicationFactor === null && replicas > minReplicas;
   return {
     name,
     partitions: partitions.length,
     replicationFactor: followsSource ? replicas : (job.mirror.replicationFactor ?? undefined),
-    // The controller adds its defaults only to a request without a replication factor.
-    configs: { ...(followsSource && defaults.configs(replicas)), ...wanted.fallbacks, ...wanted.set },
+    configs: { ...wanted.fallbacks, ...wanted.set },
   };
 }
 

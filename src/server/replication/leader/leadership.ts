@@ -2,13 +2,15 @@
  * The state of a partition that only its leader has: the progress of the followers and the in-sync replicas (ISR). Proposes
  * changes of the ISR to the controller and applies them when the controller has committed them.
  */
+
 import { assert } from '../../../common/base/assert.ts';
 import type { Clock } from '../../../common/base/clock.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { BrokerId, Offset } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
-import type { PartitionState } from '../partition-state.ts';
+import { type MinIsrSetting, minIsrOf } from '../../config/min-isr.ts';
+import { countedReplicas, type PartitionState } from '../partition-state.ts';
 import type { BusyFollowers } from './busy-followers.ts';
 import { type FollowerPosition, FollowerProgress } from './follower-progress.ts';
 import { InSyncReplicas, type PendingChange } from './in-sync-replicas.ts';
@@ -63,6 +65,11 @@ interface Inheritance {
   readonly electable: readonly BrokerId[];
 }
 
+interface ShrinkOptions {
+  readonly wasStalled?: boolean;
+  readonly minInSyncReplicas?: MinIsrSetting;
+}
+
 const UNKNOWN_EPOCH = -1;
 /** The time between two attempts to leave the ISR. */
 const LEAVE_RETRY_MS = 1000;
@@ -75,6 +82,7 @@ export class Leadership {
   #inSync: InSyncReplicas;
   #followers: FollowerProgress[] = [];
   #state: PartitionState;
+  #countedReplicas: number;
   #stateFromResponse: PartitionState | undefined;
   #nextLeaveMs = 0;
   #inheritance: Inheritance | undefined;
@@ -89,6 +97,7 @@ export class Leadership {
     this.#environment = environment;
     this.#onCommitted = onCommitted;
     this.#state = state;
+    this.#countedReplicas = countedReplicas(state);
     this.#inSync = new InSyncReplicas(state.inSyncReplicas);
     this.#updateFollowers(state);
   }
@@ -106,9 +115,9 @@ export class Leadership {
     return this.#followers;
   }
 
-  /** min.insync.replicas, but at most the number of replicas. */
-  effectiveMinIsr(minInSyncReplicas: number): number {
-    return Math.min(minInSyncReplicas, this.#followers.length + 1);
+  /** How many replicas must be in sync to commit a record. It never depends on what other brokers advertise. */
+  effectiveMinIsr(minInSyncReplicas: MinIsrSetting): number {
+    return minIsrOf(minInSyncReplicas, this.#countedReplicas);
   }
 
   /** Applies a state from the metadata. A higher partition epoch shows that the pending change was committed or rejected. */
@@ -123,6 +132,8 @@ export class Leadership {
     for (const follower of this.#followers)
       follower.wasInSync ||= this.#state.inSyncReplicas.includes(follower.brokerId);
     this.#state = state;
+    // The controller's response to a shrink does not tell whether the removed replica has become eligible.
+    this.#countedReplicas = countedReplicas(state, (id) => this.follower(id)?.wasInSync === true);
     const { pending } = this.#inSync;
     // The metadata can arrive before the controller's response.
     if (isLater && pending !== undefined && isResultOf(pending, state)) this.#report(pending);
@@ -154,7 +165,7 @@ export class Leadership {
    * watermark late, so those records may have been acknowledged. They are safe if min.insync.replicas replicas have
    * them, including every electable replica.
    */
-  inheritedEndOffset(minInSyncReplicas: number): Offset {
+  inheritedEndOffset(minInSyncReplicas: MinIsrSetting): Offset {
     if (this.#inheritance === undefined) return 0;
     const { predecessor, electable } = this.#inheritance;
     let end = this.epochStartOffset;
@@ -192,7 +203,7 @@ export class Leadership {
     position: FollowerPosition,
     brokerEpoch: number,
     log: LogOffsets,
-    minInSyncReplicas = 1,
+    minInSyncReplicas: MinIsrSetting = 1,
   ): boolean {
     if (this.hasRegisteredAgain(follower.brokerId, brokerEpoch)) return false;
     const { clock, busyFollowers } = this.#environment;
@@ -265,7 +276,7 @@ export class Leadership {
    * Below min.insync.replicas the high watermark is frozen while acks=1 writes continue, so reaching it proves nothing
    * (KAFKA-19996). The follower must then have reached a recent end of the log. Under steady load it never reaches the current one.
    */
-  #canJoinIsr(follower: FollowerProgress, log: LogOffsets, minInSyncReplicas: number): boolean {
+  #canJoinIsr(follower: FollowerProgress, log: LogOffsets, minInSyncReplicas: MinIsrSetting): boolean {
     const { brokerId, endOffset } = follower;
     if (this.#inSync.pending !== undefined || this.#inSync.committed.includes(brokerId)) return false;
     if (endOffset < log.highWatermark || endOffset < this.epochStartOffset || !this.#isEligible(follower)) return false;
@@ -287,7 +298,10 @@ export class Leadership {
    * not if this broker was stalled: then it could not receive the fetches. It also stays if fewer than min.insync.replicas
    * would remain, because its removal would commit nothing.
    */
-  maybeShrinkIsr({ endOffset, highWatermark }: LogOffsets, { wasStalled = false, minInSyncReplicas = 1 } = {}): void {
+  maybeShrinkIsr(
+    { endOffset, highWatermark }: LogOffsets,
+    { wasStalled = false, minInSyncReplicas = 1 }: ShrinkOptions = {},
+  ): void {
     if (this.#inSync.pending !== undefined) return;
     const nowMs = this.#environment.clock.monotonicMs();
     const lagTimeMaxMs = this.#environment.lagTimeMaxMs();
@@ -314,7 +328,7 @@ export class Leadership {
    * Proposes an ISR without this broker, because it cannot write, for example to a full disk. The controller then elects
    * another leader. Does nothing if too few other replicas are in sync.
    */
-  leaveIsr(minInSyncReplicas: number): void {
+  leaveIsr(minInSyncReplicas: MinIsrSetting): void {
     const members = this.#inSync.committed.filter((id) => id !== this.#partition.brokerId);
     if (members.length < this.effectiveMinIsr(minInSyncReplicas)) return;
     this.#handOverTo(members, 'Handing over leadership because this broker cannot write to the log');

@@ -1,10 +1,11 @@
 import { assert } from '../../../common/base/assert.ts';
 import type { BrokerId, LeaderEpoch, Offset } from '../../../common/base/units.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { type MinIsrSetting, minIsrOf } from '../../config/min-isr.ts';
 import { LOST_DIRECTORY } from '../../metadata/image.ts';
 import { isPruned, type Log, type WriteListener } from '../../storage/logs.ts';
 import { PrunedStart } from '../follower/pruned-start.ts';
-import type { PartitionState } from '../partition-state.ts';
+import { countedReplicas, type PartitionState } from '../partition-state.ts';
 import { type FetchingFollower, type PartitionFetch, UNKNOWN_BYTES } from '../reads/partition-fetch.ts';
 import { type CommitWait, CommitWaits } from './commit-waits.ts';
 import type { FollowerProgress } from './follower-progress.ts';
@@ -30,7 +31,7 @@ export class PartitionCommits implements WriteListener {
   #commitWaits: CommitWaits | undefined;
   /** DeleteRecords requests that wait until all replicas have deleted the records. */
   #deletionWaits: CommitWaits | undefined;
-  minInSyncReplicas: number;
+  minInSyncReplicas: MinIsrSetting;
   /** Bytes appended since the high watermark last reached the end of the log. */
   #uncommittedBytes = 0;
   /** The highest high watermark of the current leadership, for assertions. */
@@ -45,7 +46,7 @@ export class PartitionCommits implements WriteListener {
   /** Where this process began to append as the leader. Infinity if it has followed another leader since. */
   ledFrom: Offset = Number.POSITIVE_INFINITY;
 
-  constructor(partition: Replica, minInSyncReplicas: number, environment: LeaderEnvironment) {
+  constructor(partition: Replica, minInSyncReplicas: MinIsrSetting, environment: LeaderEnvironment) {
     this.#partition = partition;
     this.minInSyncReplicas = minInSyncReplicas;
     this.#environment = environment;
@@ -92,14 +93,17 @@ export class PartitionCommits implements WriteListener {
     this.#committedWhenWritten = 0;
   }
 
-  setMinInSyncReplicas(count: number): void {
-    this.minInSyncReplicas = count;
+  setMinInSyncReplicas(setting: MinIsrSetting): void {
+    this.minInSyncReplicas = setting;
     this.advance();
   }
 
-  /** min.insync.replicas, but at most the number of replicas. */
+  /** How many replicas must be in sync to commit a record, as far as this broker knows. */
   get effectiveMinIsr(): number {
-    return Math.min(this.minInSyncReplicas, this.#partition.state.replicas.length);
+    const { leadership, state } = this.#partition;
+    return (
+      leadership?.effectiveMinIsr(this.minInSyncReplicas) ?? minIsrOf(this.minInSyncReplicas, countedReplicas(state))
+    );
   }
 
   onWritten(bytes: number): void {

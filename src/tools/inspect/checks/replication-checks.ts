@@ -76,7 +76,8 @@ export function checkReplication(state: ClusterState, circumstances: Circumstanc
     ({ topic, replicas }) => replicas.length >= RECOMMENDED_REPLICAS && minIsr.get(topic) === 1,
   );
   if (weak.length > 0 && brokers.length >= RECOMMENDED_REPLICAS) {
-    const remedy = 'Set min.insync.replicas=2, so that an acknowledged record is on at least two brokers.';
+    const remedy =
+      'Set min.insync.replicas=2 on the topic or cluster-wide, so that an acknowledged record is on at least two brokers.';
     findings.note('safety', `${formatPartitions(weak)} with min.insync.replicas=1`, remedy);
   }
 }

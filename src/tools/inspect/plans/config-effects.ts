@@ -1,9 +1,11 @@
 /** Pure functions that describe how a config change affects the records and clients of a topic, group or broker. */
+
 import type { PartitionInfo } from '../../../client/cluster/metadata-cache.ts';
 import { formatBytes, formatCount, formatExactDuration } from '../../../common/base/text/quantities.ts';
 import type { Timestamp } from '../../../common/base/units.ts';
 import { DEAD_LETTER_TOPIC_CONFIG } from '../../../common/config-names/queues.ts';
 import { BATCH_HEADER_BYTES } from '../../../common/records/batch.ts';
+import { inheritedMinIsr, MIN_IN_SYNC, type MinIsrSetting, minIsrOf } from '../../../server/config/min-isr.ts';
 import type { TopicOptionName } from '../../../server/config/topic-options.ts';
 import { type Transition, UNKNOWN, type Values, wordsOf } from './config-transitions.ts';
 import type { LossCause } from './data-loss.ts';
@@ -33,6 +35,8 @@ export interface EffectLoss {
 interface TopicState extends Transition {
   readonly partitions: readonly PartitionInfo[];
   readonly nowMs: Timestamp;
+  /** Whether a `min.insync.replicas` of 1 comes from the brokers, and leaves their derived minimum in effect. */
+  readonly derivesMinIsr?: boolean;
 }
 
 const FIELDS = ['key', 'value'] as const;
@@ -197,12 +201,12 @@ function* replication(state: TopicState): Generator<Effect> {
     const text = `an out-of-sync replica can become the leader ${when}, which loses the acknowledged records that it does not have`;
     yield { text, loss: { cause: 'replicaLoss' } };
   }
-  const minIsr = (values: Values): number => Number(values['min.insync.replicas'] || 1);
+  const minIsr = (values: Values): MinIsrSetting =>
+    inheritedMinIsr(Number(values[MIN_IN_SYNC] || 1), state.derivesMinIsr === true);
   const [before, after] = [minIsr(state.before), minIsr(state.after)];
-  // Brokers cap min.insync.replicas at the partition's replica count.
   const changed = state.partitions
     .map(({ replicas: { length }, inSync }) => {
-      return { replicas: length, inSync: inSync.length, from: Math.min(before, length), to: Math.min(after, length) };
+      return { replicas: length, inSync: inSync.length, from: minIsrOf(before, length), to: minIsrOf(after, length) };
     })
     .filter(({ from, to }) => from !== to);
   const stalls = 'producers with acks=all can no longer write, and consumers can no longer read new records';

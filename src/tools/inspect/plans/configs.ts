@@ -9,9 +9,11 @@ import { Admin } from '../../../client/public/admin/admin.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { formatCount, formatCounted } from '../../../common/base/text/quantities.ts';
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { MIN_IN_SYNC } from '../../../server/config/min-isr.ts';
 import { SYSTEM_TOPICS } from '../../../server/config/system-topics.ts';
 import { topicSynonyms } from '../../../server/config/topic-options.ts';
 import { readLogRanges } from '../cluster/log-ranges.ts';
+import { brokersDeriveMinIsr } from '../cluster/min-isr.ts';
 import { logDirectoriesOf } from '../cluster/replica-sizes.ts';
 import {
   BROKER_CONFIGS,
@@ -133,12 +135,14 @@ async function affectedTopics(
   const all = type === 'topic' ? allOrThrow(await admin.describeTopics([name])) : await admin.listTopics();
   const names = all.map((topic) => topic.name);
   const overrides = type === 'topic' ? new Map([[name, {}]]) : await readOverrides(admin, names, TOPIC_CONFIGS);
+  const derives = type === 'broker' && before[MIN_IN_SYNC] !== after[MIN_IN_SYNC] && (await brokersDeriveMinIsr(admin));
   const nowMs = cluster.dependencies.clock.wallMs();
   return all
     .flatMap(({ name: topic, partitions }) => {
       const own = overrides.get(topic);
       if (own === undefined) return [];
-      const state = { before: { ...before, ...own }, after: { ...after, ...own }, partitions, nowMs };
+      const derivesMinIsr = derives && !(MIN_IN_SYNC in own);
+      const state = { before: { ...before, ...own }, after: { ...after, ...own }, partitions, nowMs, derivesMinIsr };
       return {
         topic,
         partitions: partitions.map(({ partition }) => ({ topic, partition })),

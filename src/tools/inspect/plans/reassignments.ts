@@ -128,6 +128,8 @@ async function minIsrWarnings(cluster: Cluster, moves: readonly PlannedReassignm
   const warnings: string[] = [];
   const topics = [...new Set(resized.map(({ topic }) => topic))];
   for (const [name, minIsr] of await readMinIsr(new Admin(cluster), topics).catch(recoverWith([]))) {
+    // The derived minimum follows the new replica count.
+    if (minIsr === 'derived') continue;
     const ofTopic = resized.filter(({ topic }) => topic === name);
     const below = ofTopic.filter((move) => dropsReplicas(move) && move.target.length < minIsr).length;
     const equal = ofTopic.filter(({ target }) => target.length === minIsr).length;

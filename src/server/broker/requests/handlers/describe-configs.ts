@@ -16,6 +16,8 @@ import {
   describeLogLevels,
   describeTopicConfigs,
 } from '../../../config/describe.ts';
+import { defaultReplicas } from '../../../controller/default-replication.ts';
+import { ownReplicaCount } from '../../../controller/partition-rules.ts';
 import { topicNameProblem } from '../../../controller/topic-names.ts';
 import { BROKER_LOGGER } from '../../../metadata/config-resource.ts';
 import { configsOf, RESOURCE_TYPE } from '../../../metadata/image.ts';
@@ -60,12 +62,14 @@ function describe(
       const topic = image.topics.byName.get(resourceName);
       if (topic === undefined) return failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'the topic does not exist');
       const isUnreplicated = topic.partitions.every(({ replicas }) => replicas.length === 1);
-      return success(describeTopicConfigs(config, own, { ...options, isUnreplicated }));
+      const replicas = topic.partitions.reduce((most, each) => Math.max(most, ownReplicaCount(each)), 1);
+      return success(describeTopicConfigs(config, own, { ...options, isUnreplicated, replicas }));
     }
     case RESOURCE_TYPE.BROKER:
       // An empty name stands for the default configs of all brokers.
       if (resourceName === '') return success(describeClusterDefaults(config, options));
-      if (resourceName === String(services.brokerId)) return success(describeBrokerConfigs(config, options));
+      if (resourceName === String(services.brokerId))
+        return success(describeBrokerConfigs(config, { ...options, defaultReplicas: defaultReplicas(image, config) }));
       return invalid(`this is broker ${services.brokerId}: send the request to broker ${resourceName}`);
     case BROKER_LOGGER: {
       const problem = otherNodeProblem(resourceName, services.brokerId);

@@ -140,10 +140,10 @@ class MetricsCollector {
 
   #healthOf({ topic, partition, state, commits }: ReplicaStats): PartitionHealth {
     const adding = this.#services.quorum.image().topics.byName.get(topic)?.partitions[partition]?.addingReplicas;
-    return partitionHealth(
-      { replicas: state.replicas, inSync: state.inSyncReplicas, adding },
-      { minIsr: commits.effectiveMinIsr },
-    );
+    const { replicas, inSyncReplicas: inSync } = state;
+    // Only the leader knows which of the added replicas count toward its minimum.
+    const spare = inSync.length - commits.effectiveMinIsr;
+    return { ...partitionHealth({ replicas, inSync, adding }), isUnderMinIsr: spare < 0, isAtMinIsr: spare === 0 };
   }
 
   #listenerFamilies(): Family[] {

@@ -94,6 +94,8 @@ export function nodeProperties(node: NewNode, nodes: readonly NewNode[], shared:
     .filter((each) => each.isController)
     .map((each) => `${each.id}@${formatEndpoint({ host: each.host, port: each.ports.CONTROLLER })}`);
   const replicas = Math.min(MAX_REPLICAS, nodes.length);
+  // An explicit 1 would turn off the derived minimum ISR when the cluster grows.
+  const minIsr = replicas === MAX_REPLICAS ? 'min.insync.replicas=2\n' : '';
   const httpHost = bound || '::';
   return `# Start this node from this directory: sluice start --config server.properties
 node.id=${id}
@@ -101,8 +103,7 @@ process.roles=${isController ? 'broker,controller' : 'broker'}
 controller.quorum.voters=${voters.join(',')}
 log.dirs=${propertyValue(dataDirectoryOf(node, shared))}
 default.replication.factor=${replicas}
-min.insync.replicas=${Math.max(1, replicas - 1)}
-
+${minIsr}
 listeners=${listeners(bound)}
 advertised.listeners=${listeners(host)}
 listener.security.protocol.map=CLIENT:SASL_SSL,CONTROLLER:SSL,INTERNAL:SSL

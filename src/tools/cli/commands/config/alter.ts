@@ -3,8 +3,10 @@
 import type { ResourceType } from '../../../../client/admin/configs.ts';
 import { listAvailableGroups } from '../../../../client/admin/groups.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
-import { SluiceError } from '../../../../common/base/errors.ts';
+import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { shownValue } from '../../../../server/config/hidden-values.ts';
+import { MIN_IN_SYNC } from '../../../../server/config/min-isr.ts';
+import { brokersDeriveMinIsr } from '../../../inspect/cluster/min-isr.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import type { SafetyOptions } from '../../input/approve.ts';
@@ -60,10 +62,18 @@ export async function alterConfig(
     const known = (await listAvailableGroups(cluster)).results.map(({ id }) => id);
     noteUnknownName('group', resource.name, known, ', so its configs apply only once it exists');
   }
+  if (type === 'broker' && resource.name === '' && Number(set[MIN_IN_SYNC]) === 1) await noteDerivedMinIsr(admin);
   const shownName = options.json ? resource.name : resource.name || '(all)';
   const rows = changes.map(([change, config, value]): Row => {
     return { type, name: shownName, config, change, value: value === null ? null : shownValue(config, value) };
   });
   printRows(rows, { json: options.json, columns: ['type', 'name', 'config', 'change', 'value'] });
   if (options.dryRun) printMessage(dryRunMessage());
+}
+
+async function noteDerivedMinIsr(admin: Admin): Promise<void> {
+  if (!(await brokersDeriveMinIsr(admin).catch(recoverWith(false)))) return;
+  printMessage(
+    `Partitions with three or more replicas still require two in-sync replicas. To lower that, run \`sluice topics alter TOPIC --config ${MIN_IN_SYNC}=1\`, or set ${MIN_IN_SYNC}=1 in every broker's configuration file.`,
+  );
 }

@@ -8,6 +8,7 @@ import { Admin } from '../../../../client/public/admin/admin.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { partitionName } from '../../../../common/base/units.ts';
 import { coordinatorPartitionOf, OFFSETS_TOPIC } from '../../../../common/config-names/system-topics.ts';
+import { partitionHealth } from '../../../../server/inspect/partition-health.ts';
 import { readMinIsr } from '../../../inspect/cluster/min-isr.ts';
 
 /**
@@ -23,8 +24,8 @@ export async function findMemberObstacle(
   const coordinators = partitionsOf(OFFSETS_TOPIC);
   const own = coordinators[coordinatorPartitionOf(group, coordinators.length)];
   if (own !== undefined && isDegraded(own)) {
-    const minIsr = (await readMinIsr(new Admin(cluster), [OFFSETS_TOPIC])).get(OFFSETS_TOPIC) ?? 1;
-    if (own.inSync.length < Math.min(minIsr, own.replicas.length)) {
+    const minIsr = (await readMinIsr(new Admin(cluster), [OFFSETS_TOPIC])).get(OFFSETS_TOPIC);
+    if (partitionHealth(own, { minIsr }).isUnderMinIsr) {
       const replicas = `${own.inSync.length} of ${own.replicas.length} replicas of ${partitionName(OFFSETS_TOPIC, own.partition)}`;
       const message = `group ${group} can neither rebalance nor commit because only ${replicas} are in sync`;
       return new SluiceError('COORDINATOR_NOT_AVAILABLE', message, { retriable: true, remedy: OUTAGE_REMEDY });

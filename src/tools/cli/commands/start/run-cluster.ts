@@ -96,7 +96,8 @@ export function replicationDefaults(count: number, config: BrokerConfig): string
   const defaults = {
     'default.replication.factor': replicas,
     'offsets.topic.replication.factor': replicas,
-    'min.insync.replicas': replicas === REPLICATION_FACTOR ? 2 : 1,
+    // An explicit 1 would turn off the derived minimum ISR once other brokers join.
+    ...(replicas === REPLICATION_FACTOR && { 'min.insync.replicas': 2 }),
     // Replicas on one machine lose power together.
     ...(!namesOtherControllers(config) && { 'log.flush.interval.messages': 1 }),
   };

@@ -123,7 +123,7 @@ async function planReplicas({ params, query, admin, cluster }: ApiRequest): Prom
       replicas,
       target,
       bytesToCopy: bytesToCopy(move) ?? null,
-      ...(target.length < minIsr && { unmetMinInSync: minIsr }),
+      ...(minIsr !== 'derived' && target.length < minIsr && { unmetMinInSync: minIsr }),
     };
   });
 }
