@@ -38,13 +38,7 @@ export async function findMember(client: MemberClient): Promise<Available<Invoca
   return { value: { ...value, parameters: [...value.parameters, 'member'] } };
 }
 
-/** @platformatic/kafka needs this major version of Node. */
-const MIN_PLATFORMATIC_NODE_VERSION = 22;
-
 async function findNodeMember(client: NodeMember): Promise<Available<Invocation>> {
-  const nodeVersion = Number(process.versions.node.split('.')[0]);
-  if (client === 'platformatic' && nodeVersion < MIN_PLATFORMATIC_NODE_VERSION)
-    return absent(`@platformatic/kafka needs Node ${MIN_PLATFORMATIC_NODE_VERSION}`);
   const found = await findNodeClient(client);
   if (found.value === undefined) return found;
   return { value: { ...found.value, parameters: [join(clientsDirectory, 'node', `${client}-member.js`)] } };
