@@ -175,14 +175,6 @@ with_node() { # with_node VERSION COMMAND... : runs the command with another Nod
   return "$status"
 }
 
-# The releases are pinned, so that the result depends only on the commit. The nightly run uses the newest ones.
-pinned_nodes() {
-  local status=0 large_batches=(test/integration/storage/large-{requests,batches}.test.ts)
-  with_node 20.20.2 tests "${large_batches[@]}" || status=$?
-  with_node 22.24.0 tests "${large_batches[@]}" || status=$?
-  with_node 24.24.0 tests "${large_batches[@]}" || status=$?
-  with_node 26.15.1 tests "${large_batches[@]}" || status=$?
-  with_node 20.20.2 npm test || status=$?
-  with_node 26.15.1 npm test || status=$?
-  return "$status"
+minimum_node() { # prints the oldest supported release
+  node -p "require('./package.json').engines.node.replace('>=', '') + '.0'"
 }

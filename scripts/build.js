@@ -1,10 +1,18 @@
-/** Implements `npm run build`: builds the package unless it is up to date. */
+/**
+ * Implements `npm run build`: builds the package unless it is up to date. It is JavaScript, so that `npm install` on a Node
+ * that cannot run TypeScript still names the required version.
+ */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const root = join(import.meta.dirname, '..');
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const minNode = manifest.engines.node.replace('>=', '');
+if (process.versions.node.localeCompare(minNode, 'en', { numeric: true }) < 0) {
+  console.error(`error: Sluice requires Node.js ${minNode} or later, but this is ${process.versions.node}`);
+  process.exit(1);
+}
 
 const PROGRAM = ['scripts/build', 'scripts/source-files.ts'];
 /** The bundles contain the installed versions of packages. After a pull, those differ from package-lock.json until `npm install`. */

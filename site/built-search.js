@@ -1,4 +1,4 @@
-/** Searches the built site with the same index and options that a browser loads. It is JavaScript so that Node 20 can run it. */
+/** Searches the built site with the same index and options that a browser loads. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';

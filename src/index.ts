@@ -1,5 +1,6 @@
 /** The public API of `sluice`: the client, and a broker for tests. */
 
+import './common/base/process/require-node.ts';
 import type {
   EmbeddedBroker,
   EmbeddedBrokerConfig,

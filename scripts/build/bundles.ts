@@ -50,6 +50,9 @@ const LIBRARY_FILES = {
   name: (id: string) => `library-${basename(packageOf(id)!)}`,
 };
 
+/** A shared chunk would first load its other imports, which an old Node may be unable to run. */
+const VERSION_CHECK = { name: 'require-node', test: /require-node\.ts$/, priority: 100 };
+
 /** The global `Buffer` is a getter, which even optimized code calls for each use. */
 const LOCAL_BUFFER = 'const { Buffer } = require("node:buffer");';
 
@@ -97,7 +100,7 @@ function sharedCode(): BuildOptions {
       // Code from a cache cannot use `import()`, and system/process/installation.ts redirects only `require`.
       dynamicImportInCjs: false,
       intro: ({ modules }) => (Object.values(modules).some(({ code }) => code?.includes('Buffer')) ? LOCAL_BUFFER : ''),
-      codeSplitting: { groups: [...groups, LIBRARY_FILES] },
+      codeSplitting: { groups: [VERSION_CHECK, ...groups, LIBRARY_FILES] },
     },
   );
 }
@@ -118,7 +121,11 @@ function bundle(entries: Entries, plugins: Plugin[], output: OutputOptions): Bui
     ...FOR_NODE,
     input: Object.fromEntries(Object.entries(entries).map(([name, path]) => [name, sourceOf(path)])),
     plugins,
-    output: { entryFileNames: ({ name }) => fileNameOf(name), codeSplitting: { groups: [LIBRARY_FILES] }, ...output },
+    output: {
+      entryFileNames: ({ name }) => fileNameOf(name),
+      codeSplitting: { groups: [VERSION_CHECK, LIBRARY_FILES] },
+      ...output,
+    },
   };
 }
 

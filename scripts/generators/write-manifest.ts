@@ -1,6 +1,7 @@
-/** Generates the name, the entry points and the list of files in package.json from packages.ts. */
+/** Generates the name, the Node version, the entry points and the list of files in package.json. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { MIN_NODE_VERSION } from '../../src/common/base/process/node-version.ts';
 import { projectRoot } from '../../test/harness/system/paths.ts';
 import { entryFields, FULL_ENTRIES, filesOf, modulePathOf, packageNames } from '../build/packages.ts';
 import { writeGenerated } from './generated-page.ts';
@@ -8,6 +9,7 @@ import { writeGenerated } from './generated-page.ts';
 const manifest = {
   ...JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8')),
   name: packageNames().full,
+  engines: { node: `>=${MIN_NODE_VERSION}` },
   ...entryFields(FULL_ENTRIES, 'dist/commonjs', (entry) => ({
     'sluice-source': `./src/${FULL_ENTRIES[entry]}.ts`,
     import: filesOf(`dist/${modulePathOf(entry)}`),

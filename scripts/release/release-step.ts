@@ -27,7 +27,7 @@ import { runAsProgram } from '../run-as-program.ts';
 import { lookUpTarball, publishEach, publishTarball } from './publish.ts';
 import { release } from './release.ts';
 import { npmInTerminal, run, runInTerminal } from './run-npm.ts';
-import { smokeTest, smokeTestBroker, smokeTestNewestNodes, smokeTestRecords } from './smoke-test.ts';
+import { smokeTest, smokeTestBroker, smokeTestOtherNodes, smokeTestRecords } from './smoke-test.ts';
 import { checkNpmPublisher, mintPypiToken } from './trusted-publishing.ts';
 
 /** `scratch` is an empty directory that is removed after the step. */
@@ -43,7 +43,7 @@ const STEPS: Readonly<Record<string, Step>> = {
     const names = packageNames(required('the npm scope', scope));
     const tryPackage = async (project: string): Promise<void> => {
       await smokeTest(project, version, names);
-      const tested = await smokeTestNewestNodes(project, version, names);
+      const tested = await smokeTestOtherNodes(project, version, names);
       recordNode('npm packages', `built with Node ${process.version}, and tested on ${tested.join(', ')}`);
     };
     await release({ root: projectRoot, scope, directory: emptyOutput('packages'), tryPackage, log: console.log });

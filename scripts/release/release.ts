@@ -13,7 +13,7 @@ import { packageNames } from '../build/packages.ts';
 import { runAsProgram } from '../run-as-program.ts';
 import { publishEach, publishTarball } from './publish.ts';
 import { npm, run } from './run-npm.ts';
-import { smokeTest, smokeTestNewestNodes } from './smoke-test.ts';
+import { smokeTest, smokeTestOtherNodes } from './smoke-test.ts';
 
 const INSTALL_OPTIONS = ['--ignore-scripts', '--no-audit', '--no-fund'];
 
@@ -129,7 +129,7 @@ async function main(): Promise<void> {
   const tryPackage = async (project: string, version: string): Promise<void> => {
     await smokeTest(project, version, names);
     // CI makes a dry run of every commit, and its result must not depend on the day.
-    if (!isDryRun) await smokeTestNewestNodes(project, version, names);
+    if (!isDryRun) await smokeTestOtherNodes(project, version, names);
   };
   await release({ root: projectRoot, scope: values.scope, isDryRun, tryPackage, publish, log: console.log });
 }

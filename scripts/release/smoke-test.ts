@@ -5,6 +5,7 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { MIN_NODE_VERSION } from '../../src/common/base/process/node-version.ts';
 import { unusedPorts } from '../../test/harness/system/ports.ts';
 import { endChild, endWithThisProcess, runSuccessfully } from '../../test/harness/system/program.ts';
 import { waitUntilServing } from '../../test/harness/system/running-broker.ts';
@@ -14,7 +15,6 @@ import type { PackageNames } from '../build/packages.ts';
 const TIMEOUT_MS = 60_000;
 const LARGE_RECORDS = 10;
 const LARGE_RECORD_BYTES = 500_000;
-const NODE_LINES = [20, 22, 24, 26];
 
 /** Starts a broker, writes a record to it, and prints the record. */
 const LIBRARY_PROGRAM = `async function main({ startBroker }, { Client, string }, { Kafka }) {
@@ -59,12 +59,12 @@ export async function smokeTest(
   await smokeTestBroker([execPath, main], project);
 }
 
-/** Repeats `smokeTest` on the Node releases that users get today, and resolves with their versions. */
-export async function smokeTestNewestNodes(project: string, version: string, names: PackageNames): Promise<string[]> {
-  const tested: string[] = [];
+/** Repeats `smokeTest` on the oldest supported Node and the newest of its line, and resolves with their versions. */
+export async function smokeTestOtherNodes(project: string, version: string, names: PackageNames): Promise<string[]> {
   // The packages of Node that `findRuntime` installs do not cover Windows.
-  for (const line of process.platform === 'win32' ? [] : NODE_LINES) {
-    const nodeVersion = await newestNodeVersion(line);
+  if (process.platform === 'win32') return [];
+  const tested: string[] = [];
+  for (const nodeVersion of [`${MIN_NODE_VERSION}.0`, await newestNodeVersion(Number.parseInt(MIN_NODE_VERSION, 10))]) {
     console.log(`Trying the packages on Node v${nodeVersion}`);
     const node = await findRuntime('node', nodeVersion);
     if (node.value === undefined) throw new Error(node.reason);

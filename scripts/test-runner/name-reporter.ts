@@ -10,7 +10,7 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
   yield* Readable.from(matching(events)).pipe(new spec());
 }
 
-/** Node 20 reports every other test as skipped, which would bury the results. */
+/** Drops the files and suites without a matching test, which would bury the results. */
 async function* matching(events: AsyncIterable<TestEvent>): AsyncGenerator<TestEvent> {
   const started: TestEvent[] = [];
   for await (const event of events) {
@@ -19,11 +19,11 @@ async function* matching(events: AsyncIterable<TestEvent>): AsyncGenerator<TestE
       continue;
     }
     if (event.type === 'test:pass' || event.type === 'test:fail') {
-      const { skip, details, name, nesting } = event.data;
+      const { details, name, nesting } = event.data;
       // Node reports a file without matching tests as one test with the name of the file.
       const isGroup = details.type === 'suite' || (nesting === 0 && existsSync(name));
       const isEmpty = event.type === 'test:pass' && isGroup && started.length > 0;
-      if (isEmpty || skip === 'test name does not match pattern') {
+      if (isEmpty) {
         started.pop();
         continue;
       }

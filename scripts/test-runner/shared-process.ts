@@ -62,11 +62,7 @@ export function describeFiles(
       });
       withoutListenerLimit(() => beforeEach((test) => watch(`"${test.name}"`)));
       imports.push(import(pathToFileURL(file).href));
-      await imports[index]!.catch((error: unknown) => {
-        // Node 22 reports the suite as failed, but exits with 0.
-        process.exitCode = 1;
-        throw error;
-      });
+      await imports[index];
       after(() => {
         isInFile = false;
         clearTimeout(watchdog);

@@ -2,6 +2,8 @@
  * `sluice-client/producer`: a smaller bundle for applications that only produce. Bundlers cannot tree-shake unused
  * methods, so the full `Client` always includes consumers, queues and the admin client.
  */
+import '../common/base/process/require-node.ts';
+
 export { SluiceError } from '../common/base/errors.ts';
 export type { ClientLogger } from './base/client-log.ts';
 export { buffer, json, type Serializer, string } from './base/serializers.ts';

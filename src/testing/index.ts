@@ -1,5 +1,7 @@
 /** `sluice/testing`: real brokers that run inside your test process. */
 
+import '../common/base/process/require-node.ts';
+
 export type {
   EmbeddedBrokerConfig,
   EmbeddedBrokerOptions,

@@ -4,6 +4,7 @@
  * This module does not import Vitest, so it works with your project's Vitest version and alongside your own fixtures.
  */
 
+import '../common/base/process/require-node.ts';
 import type { Client } from '../client/public/client.ts';
 import type { TestClusterOptions } from './cluster-options.ts';
 import { startCluster, type TestCluster } from './test-cluster.ts';

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import { packageNames } from '../../scripts/build/packages.ts';
-import { smokeTest, smokeTestNewestNodes } from '../../scripts/release/smoke-test.ts';
+import { smokeTest, smokeTestOtherNodes } from '../../scripts/release/smoke-test.ts';
 import type { History } from '../../src/tools/console/api/api-types.ts';
 import { blocksOf, findBlocks } from '../harness/manual/blocks.ts';
 import { projectRoot } from '../harness/system/paths.ts';
@@ -68,7 +68,7 @@ test("the package installs as a CLI, and as a project's client library", { timeo
   await run(commandFor('the [clients]'), project);
   await run(`npm install ./sluice-${version}.tgz ./sluice-kafkajs-*.tgz`, project);
   await smokeTest(project, version, packageNames());
-  assert.equal((await smokeTestNewestNodes(project, version, packageNames())).length, 4);
+  assert.equal((await smokeTestOtherNodes(project, version, packageNames())).length, 2);
 });
 
 test('the package installs from a git URL', { timeout }, async (context) => {

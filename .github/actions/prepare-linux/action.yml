@@ -1,5 +1,5 @@
 name: Prepare Linux
-description: Gives the scripts in .ci the oldest supported Node, the other toolchains, micromamba, cached downloads and network namespaces.
+description: Gives the scripts in .ci Node, the other toolchains, micromamba, cached downloads and network namespaces.
 
 inputs:
   cache-name:
@@ -11,7 +11,7 @@ runs:
   steps:
     - uses: actions/setup-node@v7
       with:
-        node-version: 20
+        node-version: 26
         cache: npm
     - uses: actions/setup-python@v7
       with:

@@ -1,4 +1,5 @@
 /** The entry point `sluice/kafkajs`: the API of kafkajs on top of this client. docs/reference/kafkajs-reference.md lists the differences. */
+import '../../common/base/process/require-node.ts';
 import { recognizeCopies } from '../../common/base/recognize-copies.ts';
 import { Kafka } from './kafka.ts';
 import { AssignerProtocol, PartitionAssigners } from './kafkajs-assigners.ts';
