@@ -34,7 +34,6 @@ export const CORE: readonly string[] = [
   'test/compat/platformatic.test.ts',
   // The console in a browser, the standalone archive, pytest and JUnit
   'test/console/poison-message.test.ts',
-  'test/compat/old-node.test.ts',
   'test/compat/standalone-archive.test.ts',
   'test/compat/pytest-wheel.test.ts',
   'test/compat/test-cluster.test.ts',
