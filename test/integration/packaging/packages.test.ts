@@ -130,7 +130,7 @@ test('the SBOM of each package and its NOTICE list the bundled packages with the
     return names;
   });
   // These are in the console, in the bundler's helpers, or in the chunk of another package.
-  for (const name of ['preact', '@preact/signals-core', 'uplot', 'rolldown', 'which'])
+  for (const name of ['preact', '@preact/signals-core', 'uplot', 'rolldown', 'path-key'])
     assert.ok(full.includes(name), name);
   assert.deepEqual(
     [full, client].map((names) => names.includes('node-forge')),
