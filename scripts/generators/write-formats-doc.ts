@@ -18,8 +18,9 @@ const VERSIONS: Readonly<Record<StateRow[3], string>> = {
   b6e24e7b3: '0.6.0',
   '055e6e255': '0.7.0',
   a16edcb4f: '0.8.0',
+  '3288ea703': '0.9.0',
   // A package ships this page before its commit is known.
-  next: '0.9.0',
+  next: '0.10.0',
 };
 
 type Place = keyof typeof SLUICE_STATE;

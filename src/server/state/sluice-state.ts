@@ -36,6 +36,7 @@ export type StateRow = readonly [
     | 'b6e24e7b3'
     | '055e6e255'
     | 'a16edcb4f'
+    | '3288ea703'
     | 'next',
   copiedBy: CopiedBy,
   lost: Outcome,
@@ -104,7 +105,7 @@ export const SLUICE_STATE = {
     ['*/sluice-gaps-below-*', 'storage', 'empty', '2df36557', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-compacted-to-*', 'storage', 'empty', 'e35df83c8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-pruned-*', 'storage', 'empty', 'b6e24e7b3', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
-    ['*/sluice-backfill-*', 'storage', 'empty', 'next', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
+    ['*/sluice-backfill-*', 'storage', 'empty', '3288ea703', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-remainder-of-*', 'storage', 'empty', 'b6e24e7b3', 'neither', 'accepted', 'never', 'accepted', 'kept'],
     ['__cluster_metadata-0/directory-id', 'metadata', 'text', 'a6113bd7', 'neither', 'accepted', 'never', 'accepted', 'kept'],
     ['__cluster_metadata-0/restoring', 'metadata', 'empty', '78167f8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
@@ -164,12 +165,12 @@ export const SLUICE_STATE = {
     ['redrive progress', 'client', 'text', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
     ['end of a pause', 'coordinator', 'tagged field', 'a6113bd7', 'backups', 'accepted', 'never', 'never', 'dropped'],
     ['transaction positions', 'coordinator', 'tagged field', '27687cb0', 'neither', 'accepted', 'never', 'never', 'dropped'],
-    ['last producer epoch', 'coordinator', 'tagged field', 'next', 'neither', 'accepted', 'never', 'never', 'dropped'],
-    ['earliest start', 'coordinator', 'tagged field', 'next', 'neither', 'accepted', 'never', 'never', 'dropped'],
+    ['last producer epoch', 'coordinator', 'tagged field', '3288ea703', 'neither', 'accepted', 'never', 'never', 'dropped'],
+    ['earliest start', 'coordinator', 'tagged field', '3288ea703', 'neither', 'accepted', 'never', 'never', 'dropped'],
     ['copied progress', 'queues', 'special value', '2df36557', 'both', 'never', 'never', 'never', 'kept'],
     ['local commit', 'mirror', 'special value', '2df36557', 'neither', 'never', 'never', 'never', 'kept'],
     ['conditional deletion', 'tier', 'special value', 'a6113bd7', 'neither', 'never', 'never', 'never', 'kept'],
-    ['backfill time', 'tier', 'tagged field', 'next', 'neither', 'accepted', 'never', 'never', 'kept'],
+    ['backfill time', 'tier', 'tagged field', '3288ea703', 'neither', 'accepted', 'never', 'never', 'kept'],
     ['reserved schema ids', 'registry', 'subjects', 'a6113bd7', 'both', 'never', 'never', 'never', 'kept'],
   ],
   object: [
