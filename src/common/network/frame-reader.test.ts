@@ -20,7 +20,7 @@ test('frames in chunks of any size are read completely and in order, and their b
   fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ minLength: 1, maxLength: 700 }), { maxLength: 20 }),
-      fc.infiniteStream(fc.integer({ min: 1, max: 400 })),
+      fc.iterator(fc.integer({ min: 1, max: 400 }), { minLength: Infinity }),
       (bodies, cuts) => {
         const { reader: frames, budget } = reader();
         const stream = Buffer.concat(bodies.map((body) => framed(body)));
@@ -52,7 +52,9 @@ test('frames stay intact with direct reads into the frame buffer, and when the s
   fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ minLength: 1, maxLength: 20_000 }), { maxLength: 12 }),
-      fc.infiniteStream(fc.record({ bytes: fc.integer({ min: 1, max: 9000 }), inPlace: fc.boolean() })),
+      fc.iterator(fc.record({ bytes: fc.integer({ min: 1, max: 9000 }), inPlace: fc.boolean() }), {
+        minLength: Infinity,
+      }),
       (bodies, reads) => {
         const memory = new FrameMemory();
         const budget = new MemoryBudget(-1);
