@@ -9,10 +9,15 @@ import { closeSync, mkdtempSync, openSync, rmSync, statfsSync, writeFileSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { until } from '../../../src/common/base/until.test-support.ts';
 import { allocateProducerIds } from '../../../src/common/protocol/apis/allocate-producer-ids.ts';
 import { createTopics } from '../../../src/common/protocol/apis/create-topics.ts';
+import { findCoordinator } from '../../../src/common/protocol/apis/find-coordinator.ts';
 import { initProducerId } from '../../../src/common/protocol/apis/init-producer-id.ts';
+import { initializeShareGroupState } from '../../../src/common/protocol/apis/initialize-share-group-state.ts';
+import { offsetCommit } from '../../../src/common/protocol/apis/offset-commit.ts';
 import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
+import { smallDiskAt } from '../../harness/cluster/small-disk.ts';
 import { batchOf, produceTo, readAll } from '../../harness/protocol/partition-io.ts';
 import type { TestConnection } from '../../harness/protocol/test-connection.ts';
 import { isResponding, makeTopic, startTestBroker } from '../../harness/sluice/test-broker.ts';
@@ -61,6 +66,54 @@ async function fillMetadata(connection: TestConnection, directory: string, broke
     assert.ok(blocks < 500, 'the metadata log never ran out of space');
   }
 }
+
+test('the group, transaction and share coordinators resume after a full disk without a restart', {
+  skip: !mounted && 'cannot mount a volume',
+}, async (context) => {
+  const config = {
+    'log.flush.interval.messages': '1',
+    'offsets.topic.num.partitions': '1',
+    'transaction.state.log.num.partitions': '1',
+    'share.coordinator.state.topic.num.partitions': '1',
+  };
+  const options = { dataDirectory: join(volume, 'coordinators'), config };
+  const disk = smallDiskAt(volume);
+  let broker = await startTestBroker(options);
+  let connection = broker.connect();
+  context.after(async () => {
+    disk.free();
+    connection.close();
+    await broker.close();
+    rmSync(options.dataDirectory, { recursive: true });
+  });
+  const topicId = await makeTopic(connection, 'orders');
+  for (const [keyType, key] of ['group', 'transactional', `share:${topicId}:0`].entries())
+    await connection.request(findCoordinator, 6, { keyType, coordinatorKeys: [key] });
+  let round = 0;
+  async function writeAll(): Promise<number[]> {
+    const offsets = [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset: ++round }] }];
+    const states = [{ topicId, partitions: [{ partition: 0, stateEpoch: round, startOffset: 0 }] }];
+    const [group, transaction, share] = await Promise.all([
+      connection.request(offsetCommit, 8, { groupId: 'group', topics: offsets }),
+      connection.request(initProducerId, 4, { transactionalId: 'transactional', transactionTimeoutMs: 1000 }),
+      connection.request(initializeShareGroupState, 0, { groupId: 'share', topics: states }),
+    ]);
+    return [group.topics[0].partitions[0], transaction, share.results[0].partitions[0]].map((each) => each.errorCode);
+  }
+  const untilWritten = () =>
+    until(async () => (await writeAll()).every((code) => code === ErrorCode.NONE), 'every coordinator writes');
+  await untilWritten();
+
+  // The first flush after a restart also needs space for the leader epochs, so the append succeeds and the flush fails.
+  connection.close();
+  await broker.close();
+  broker = await startTestBroker(options);
+  connection = broker.connect();
+  disk.fill();
+  await until(async () => (await writeAll()).every((code) => code !== ErrorCode.NONE), 'every coordinator fails');
+  disk.free();
+  await untilWritten();
+});
 
 test('on a full disk, produce requests fail and fetches succeed, until there is free space again', {
   skip: !mounted && 'cannot mount a volume',

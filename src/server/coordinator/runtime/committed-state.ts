@@ -7,7 +7,6 @@ import type { Offset } from '../../../common/base/units.ts';
 interface Change<State> {
   readonly endOffset: Offset;
   readonly apply: (state: State) => void;
-  isDurable: boolean;
   next: Change<State> | undefined;
 }
 
@@ -40,14 +39,9 @@ export class CommittedState<State> {
     return this.#count > 0;
   }
 
-  /** The change is committed when the high watermark has reached `endOffset` and `durable` has resolved. */
-  add(endOffset: Offset, durable: Promise<void> | undefined, apply: (state: State) => void): void {
-    const change: Change<State> = { endOffset, apply, isDurable: durable === undefined, next: undefined };
-    const onDurable = (): void => {
-      change.isDurable = true;
-    };
-    // If the flush fails, the shard closes.
-    durable?.then(onDurable, () => undefined);
+  /** The change is committed when the high watermark, which waits for any required flush, has reached `endOffset`. */
+  add(endOffset: Offset, apply: (state: State) => void): void {
+    const change: Change<State> = { endOffset, apply, next: undefined };
     if (this.#last === undefined) this.#first = change;
     else this.#last.next = change;
     this.#last = change;
@@ -67,7 +61,7 @@ export class CommittedState<State> {
     if (this.#lastApplied !== undefined && this.#isCommitted(this.#lastApplied)) this.#lastApplied = undefined;
   }
 
-  #isCommitted({ isDurable, endOffset }: Change<State>): boolean {
-    return isDurable && endOffset <= this.#highWatermark();
+  #isCommitted({ endOffset }: Change<State>): boolean {
+    return endOffset <= this.#highWatermark();
   }
 }

@@ -9,6 +9,7 @@ import { SOLE_LEADER, TestReplica } from '../../replication/partition.test-suppo
 import { logFixture } from '../../storage/log/log-fixture.test-support.ts';
 import { Coordinator } from './coordinator.ts';
 import { formatOf, recordKind } from './record-kind.ts';
+import { LOAD_RETRY_MS } from './shard.ts';
 
 const TOPIC = '__consumer_offsets';
 const KEY = { name: 'k' };
@@ -108,6 +109,28 @@ describe('a coordinator', () => {
     const [{ kind, subject, failure }] = counter.problems();
     assert.deepEqual([kind.check, subject], ['coordinator-state', `${TOPIC}-0`]);
     assert.match(failure.message, /too short/);
+    const [state] = counter.states();
+    replica.clock.advance(LOAD_RETRY_MS);
+    assert.equal(counter.states()[0], state, 'corrupt records are not read again');
+  });
+
+  test('retries a load that a transient storage error has stopped', async () => {
+    const { counter: previous, replica } = setUp();
+    await Promise.all([previous.set('b', 5), replica.settle()]);
+    previous.close();
+    const failed = { ok: false, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, message: 'too many open files' };
+    const read = mock.method(replica.log.reader, 'read', () => failed);
+    const { counter } = setUp(replica);
+    const retry = async () => {
+      await replica.settle();
+      replica.clock.advance(LOAD_RETRY_MS);
+      await replica.settle();
+    };
+    await retry();
+    assert.match([...counter.problems()][0].failure.message, /too many open files/);
+    read.mock.restore();
+    await retry();
+    assert.deepEqual([await counter.get('b'), [...counter.problems()]], [5, []]);
   });
 
   test('reloads a partition whose log has dropped records that were already replayed', async () => {

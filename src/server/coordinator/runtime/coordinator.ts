@@ -144,9 +144,7 @@ export abstract class Coordinator<State extends ShardState<Rec>, Rec> {
     const known = this.#shards.get(partition.partition);
     if (this.#closed || (known?.partition === partition && known.phase !== 'closed')) return;
     known?.close();
-    const shard = new Shard(partition, this.shardOptions, this.context, () =>
-      this.context.clock.afterTurn(() => this.loadPartitions()),
-    );
+    const shard = new Shard(partition, this.shardOptions, this.context, () => this.loadPartitions());
     this.#shards.set(partition.partition, shard);
     void shard.load();
   }

@@ -2,8 +2,10 @@
  * Replays a coordinator's partition from start to end without blocking the event loop. It stops when there is nothing
  * left to read instead of at the last known offset, because compaction may have removed the last records.
  */
+import { SluiceError } from '../../../common/base/errors.ts';
 import { readPart } from '../../../common/base/files/file-region.ts';
 import type { Offset, ProducerId } from '../../../common/base/units.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { PARTIAL, wholeBatchBytes } from '../../../common/records/bounds.ts';
 import { ControlType, controlTypeOf } from '../../../common/records/control.ts';
@@ -33,7 +35,7 @@ export interface ReplayOptions {
 
 /**
  * Passes every record of `log` to `visitor`. Returns the number of records, or undefined if the caller stopped the
- * replay. Rejects with CorruptRecords or with the error of the file system.
+ * replay. Rejects with CorruptRecords, with STORAGE_FAILED, or with the error of the file system.
  */
 export function replayLog(log: ReadableLog, visitor: LogVisitor, options: ReplayOptions): Promise<number | undefined> {
   return log.reader.withoutCompaction(() => replayBatches(log, visitor, options));
@@ -52,7 +54,7 @@ async function replayBatches(
     await log.reader.warm(offset);
     if (!options.shouldContinue()) return undefined;
     const outcome = log.reader.read(offset, { maxBytes, minOneBatch: true, upTo: log.endOffset });
-    if (!outcome.ok) throw new CorruptRecords(`cannot read the log at offset ${offset}: ${outcome.message}`);
+    if (!outcome.ok) throw readError(offset, outcome);
     if (outcome.region === undefined) break;
     const chunk = await readPart(outcome.region);
     if (!options.shouldContinue()) return undefined;
@@ -78,6 +80,13 @@ async function replayBatches(
     if (!options.shouldContinue()) return undefined;
   }
   return records;
+}
+
+function readError(offset: Offset, cause: { readonly errorCode: ErrorCode; readonly message: string }): Error {
+  const message = `cannot read the log at offset ${offset}: ${cause.message}`;
+  return cause.errorCode === ErrorCode.KAFKA_STORAGE_ERROR
+    ? new SluiceError('STORAGE_FAILED', message)
+    : new CorruptRecords(message);
 }
 
 /**

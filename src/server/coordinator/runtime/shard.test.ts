@@ -34,7 +34,7 @@ function setUp(replica = new TestReplica(), options = {}) {
   const logged = [];
   const note = (_message, fields) => void logged.push(fields);
   const logger = { ...silentLogger, info: note, warn: note, error: note, with: mock.fn(() => logger) };
-  const [latest, committed, onLost] = [newState(), newState(), mock.fn()];
+  const [latest, committed, reload] = [newState(), newState(), mock.fn()];
   const defaults = {
     format: {
       encode: (record) => ({ key: Buffer.from('key'), value: Buffer.from(record) }),
@@ -47,7 +47,7 @@ function setUp(replica = new TestReplica(), options = {}) {
     commitTimeoutMs: () => 1000,
   };
   const { clock, partition, log } = replica;
-  const shard = new Shard(partition, { ...defaults, ...options }, { clock, logger }, onLost);
+  const shard = new Shard(partition, { ...defaults, ...options }, { clock, logger }, reload);
   const actions = {
     write: (records, { transaction, ...result } = {}) =>
       shard.write(() => ({ records, reply: 'ok', ...result }), errorName, transaction),
@@ -59,7 +59,7 @@ function setUp(replica = new TestReplica(), options = {}) {
       await replica.settle();
     },
   };
-  return { ...actions, shard, replica, clock, log, latest, committed, logger, logged, onLost };
+  return { ...actions, shard, replica, clock, log, latest, committed, logger, logged, reload };
 }
 
 async function loaded(...setup) {
@@ -110,6 +110,29 @@ describe('requests', () => {
     await commit();
     assert.deepEqual([await stateOf(wait), latest.applied, committed.applied], ['resolved', [], ['a@0']]);
   });
+
+  for (const [kind, applied, error] of [
+    ['record', 'a@0', 'NOT_COORDINATOR'],
+    ['marker', 'commit 7', 'KAFKA_STORAGE_ERROR'],
+  ]) {
+    test(`a ${kind} whose flush fails on a full disk is committed once there is space, and not before`, async () => {
+      const replica = new TestReplica({ config: { flushMessages: 1 }, state: SOLE_LEADER });
+      const { shard, clock, write, end, read } = await loaded(replica);
+      const reply = kind === 'record' ? write(['a']) : end(true);
+      replica.log.writes.writeNow();
+      replica.fillDisk();
+      await replica.settle();
+      const wait = shard.untilCommitted();
+      assert.deepEqual([await reply, await read(), await stateOf(wait)], [error, '', 'pending']);
+      replica.disk.capacityBytes = Infinity;
+      clock.advance(1000);
+      await replica.settle();
+      assert.deepEqual([await read(), await stateOf(wait)], [applied, 'resolved']);
+      const next = write(['b']);
+      await replica.settle();
+      assert.deepEqual([await next, await read(), shard.failure], ['ok', `${applied},b@1`, undefined]);
+    });
+  }
 
   test('a rejected append changes nothing, and its error is mapped to a coordinator error code', async () => {
     const { replica, write, end, latest, logged } = await loaded();
@@ -281,25 +304,24 @@ describe('closing', () => {
     assert.equal(shard.phase, 'closed');
   });
 
-  test('the shard closes if a required flush fails', async () => {
-    const { shard, replica, write, logged } = await loaded(new TestReplica({ config: { flushMessages: 1 } }));
+  test('the shard closes if a failed flush takes the log offline', async () => {
+    const { shard, replica, write } = await loaded(new TestReplica({ config: { flushMessages: 1 } }));
     const reply = write(['a']);
-    replica.fillDisk();
+    replica.log.writes.writeNow();
+    replica.failLog();
     await replica.settle();
-    assert.deepEqual(
-      [await reply, shard.failure, logged],
-      ['NOT_COORDINATOR', 'Cannot flush coordinator records', [{}]],
-    );
+    assert.deepEqual([await reply, shard.failure], ['NOT_COORDINATOR', 'Cannot flush coordinator records']);
   });
 
   test('dropped batches close the shard only if it has replayed them', async () => {
     for (const isOwn of [false, true]) {
       const { log, faults, run } = logFixture({}, 'always');
-      const { shard, replica, write, onLost } = await loaded(new TestReplica({ log }));
+      const { shard, replica, write, reload } = await loaded(new TestReplica({ log }));
       void (isOwn ? write(['a']) : replica.stage());
       faults.set('write 0.log', 'EAGAIN');
       await run(1);
-      assert.deepEqual([shard.phase, onLost.mock.callCount()], isOwn ? ['closed', 1] : ['active', 0]);
+      await replica.settle();
+      assert.deepEqual([shard.phase, reload.mock.callCount()], isOwn ? ['closed', 1] : ['active', 0]);
     }
   });
 });

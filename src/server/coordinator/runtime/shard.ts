@@ -9,12 +9,13 @@
  * is sent when the records are committed. A read-only request gets the committed state immediately.
  *
  * Once the log has accepted records, either they are eventually committed or the shard closes. So the coordinator's own
- * tasks are retried only if the log rejects their records.
+ * tasks are retried only if the log rejects their records. A flush that fails on a full disk is therefore like a
+ * timeout: the request fails, but the log keeps the records and retries the flush, and the state still matches the log.
  */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../common/base/clock.ts';
-import { messageOf } from '../../../common/base/errors.ts';
+import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import { suppressRepeats } from '../../../common/base/logging/limited-logger.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
@@ -78,6 +79,10 @@ export const MAX_LOAD_WAIT_MS = 3000;
 /** For estimating the part of a log above its start offset. */
 const TYPICAL_RECORD_BYTES = 128;
 
+/** Backoff after a load could not read the log, for example for lack of file descriptors. */
+export const LOAD_RETRY_MS = 1000;
+
+const LOAD_FAILED = 'Cannot load the coordinator partition';
 const FAILED = Symbol('the operation has thrown');
 
 export class Shard<State extends ShardState<Rec>, Rec> {
@@ -93,6 +98,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   readonly #problemLogger: Logger;
   readonly #committed: CommittedState<State> | undefined;
   readonly #commits: CommitQueue;
+  readonly #reload: (() => void) | undefined;
   readonly #stopListening: (() => void)[];
   #phase: ShardPhase = 'loading';
   /** End offset of the last write. Replies wait until all records below it are committed. */
@@ -102,14 +108,18 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   #loadWait: Promise<void> | undefined;
   #queuedLoad: QueuedLoad | undefined;
 
-  /** If a write fails after its records were replayed, the shard closes and calls `onLost`. */
+  /**
+   * `reload` must replace the shard with a new one. It is called after a storage error has closed the shard: either the
+   * log has dropped records that were already replayed, or it could not be read.
+   */
   constructor(
     partition: WritablePartition,
     options: ShardOptions<State, Rec>,
     dependencies: ShardDependencies,
-    onLost?: () => void,
+    reload?: () => void,
   ) {
     this.#options = options;
+    this.#reload = reload;
     this.#clock = dependencies.clock;
     this.partition = partition;
     this.#logger = dependencies.logger.with({ topic: partition.topic, partition: partition.partition });
@@ -130,7 +140,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
       partition.commits.onLost(() => {
         if (this.#writtenTo <= partition.log.endOffset) return;
         this.close();
-        onLost?.();
+        this.#clock.afterTurn(() => this.#reload?.());
       }),
     ];
   }
@@ -178,8 +188,17 @@ export class Shard<State extends ShardState<Rec>, Rec> {
       const ms = Math.round(this.#clock.monotonicMs() - startedMs);
       if (records > 0) this.#logger.info('Coordinator partition loaded', { records, ms });
     } catch (error) {
-      this.#fail('Cannot load the coordinator partition', error);
+      if (error instanceof SluiceError && error.code === 'STORAGE_FAILED') this.#retryLoad(error);
+      else this.#fail(LOAD_FAILED, error);
     }
+  }
+
+  /** Logs nothing, because the log reports its own errors, and `failure` is reported as a problem. */
+  #retryLoad(error: unknown): void {
+    if (this.#phase === 'closed') return;
+    this.failure = `${LOAD_FAILED}: ${messageOf(error)}`;
+    this.close();
+    this.#clock.after(LOAD_RETRY_MS, () => this.#reload?.(), { keepsProcessAlive: false });
   }
 
   async #replayInTurn(chunkBytes: number): Promise<number | undefined> {
@@ -199,7 +218,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
   #replayLog(chunkBytes: number): Promise<number | undefined> {
     const applyToBoth = (offset: Offset, apply: (state: State) => void): void => {
       apply(this.state);
-      this.#committed?.add(offset + 1, undefined, apply);
+      this.#committed?.add(offset + 1, apply);
       this.#committed?.advance();
     };
     return replayLog(
@@ -257,9 +276,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
       this.#fail('Cannot end a transaction', error);
       return Promise.resolve(ErrorCode.NOT_COORDINATOR);
     }
-    this.#committed?.add(this.#writtenTo, outcome.durable, (state) =>
-      state.endTransaction?.(marker.producerId, marker.committed),
-    );
+    this.#committed?.add(this.#writtenTo, (state) => state.endTransaction?.(marker.producerId, marker.committed));
     return new Promise((resolve) => this.#commits.add(this.#writtenTo, outcome.durable, resolve));
   }
 
@@ -403,7 +420,7 @@ export class Shard<State extends ShardState<Rec>, Rec> {
         state.replay(records[index]!, { offset: outcome.firstOffset + index, producerId });
       }
     };
-    this.#committed?.add(this.#writtenTo, outcome.durable, replay);
+    this.#committed?.add(this.#writtenTo, replay);
     const mustReplay = result.onWriteCompleted === undefined;
     if (mustReplay && !this.#replay(replay)) {
       done(ErrorCode.NOT_COORDINATOR);
@@ -412,7 +429,8 @@ export class Shard<State extends ShardState<Rec>, Rec> {
     this.#commits.add(this.#writtenTo, outcome.durable, (errorCode) => {
       this.#advanceCommitted();
       complete(errorCode);
-      if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR) this.#fail('Cannot flush coordinator records', undefined);
+      if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR && this.partition.log.offline)
+        this.#fail('Cannot flush coordinator records', undefined);
     });
   }
 
