@@ -245,6 +245,48 @@ it('a classic group that becomes empty while appends fail is persisted as Empty 
   assert.deepEqual(await broker.listed(), ['g Empty']);
 });
 
+describe('a JoinGroup request that outlasts the commit timeout', () => {
+  /** Resolves once the member has sent the request that the group answers with its next generation. */
+  async function join(broker: Broker, apiVersion: number) {
+    const send = (memberId = '') =>
+      broker.coordinator.joinGroup(joinRequest({ memberId, sessionTimeoutMs: 45_000 }), { ...CLIENT, apiVersion });
+    return { joined: send(apiVersion < 4 ? '' : (await broker.immediately(send())).memberId!) };
+  }
+
+  for (const apiVersion of [3, 9]) {
+    it(`leaves no member ID behind for a rebalance to wait for (version ${apiVersion})`, async () => {
+      const broker = await Broker.start();
+      broker.setReplicas('lagging');
+      const failed = broker.coordinator.joinGroup(joinRequest({ sessionTimeoutMs: 45_000 }), { ...CLIENT, apiVersion });
+      await broker.advance(5500);
+      assert.equal((await failed).errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE);
+      broker.setReplicas('healthy');
+      const first = await join(broker, apiVersion);
+      await broker.advance(3500);
+      const { memberId, members } = await broker.immediately(first.joined);
+      assert.equal(members!.length, 1);
+      await join(broker, apiVersion);
+      const rejoined = broker.coordinator.joinGroup(joinRequest({ memberId }), { ...CLIENT, apiVersion });
+      assert.equal((await broker.immediately(rejoined)).members!.length, 2);
+    });
+  }
+
+  it('still tells a new member its ID if the pending write belongs to another request', async () => {
+    const broker = await Broker.start();
+    const first = await join(broker, 3);
+    await broker.advance(3500);
+    const { memberId } = await first.joined;
+    broker.setReplicas('lagging');
+    await broker.commit(1, 'other');
+    const second = await join(broker, 3);
+    await broker.advance(5500);
+    broker.setReplicas('healthy');
+    await broker.immediately(broker.coordinator.joinGroup(joinRequest({ memberId }), CLIENT));
+    const { errorCode, generationId } = await broker.immediately(second.joined);
+    assert.deepEqual([errorCode, generationId], [ErrorCode.NONE, 2]);
+  });
+});
+
 it('a topic that is deleted while the disk is full loses its offsets once there is free space', async () => {
   const broker = await Broker.start();
   await broker.commit(100);

@@ -92,15 +92,19 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
       return Promise.resolve(joinErrorResponse(ErrorCode.INVALID_SESSION_TIMEOUT, memberId));
     }
     return new Promise((resolve) => {
+      let isLeftToGroup = false;
       const answer = this.write<JoinGroupResponse | undefined>(
         groupId,
         (state) => {
           const consumers = state.of(ConsumerGroups);
           const group = consumers.find(groupId);
           if (group !== undefined && !group.isEmpty) return joinClassicMember(consumers, group, request, client);
-          return { ...joinGroup(state.context, request, client, resolve), reply: undefined };
+          const result = joinGroup(state.context, request, client, resolve);
+          isLeftToGroup = result.records.length === 0;
+          return { ...result, reply: undefined };
         },
-        (errorCode) => joinErrorResponse(errorCode, ''),
+        // If another request's write times out, the member stays in the group, so its client must still learn its ID.
+        (errorCode) => (isLeftToGroup ? undefined : joinErrorResponse(errorCode, '')),
       );
       // The reply is undefined for a classic group, which calls `resolve` when its next generation starts.
       void answer.then((response) => {

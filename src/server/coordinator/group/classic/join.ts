@@ -14,6 +14,7 @@ import { withClientReason } from '../rebalances.ts';
 import { ClassicGroup } from './classic-group.ts';
 import { joinErrorResponse } from './error-responses.ts';
 import { classicGroupRecord, newGroupRecord } from './group-record.ts';
+import { leaveGroup } from './leave.ts';
 import { type ClassicMember, copyOfProtocols, NO_ASSIGNMENT, type SupportedProtocol, sameProtocols } from './member.ts';
 import { PendingRequests } from './pending-requests.ts';
 import {
@@ -129,6 +130,7 @@ function writeNewGroup(
   replaced: Group | undefined,
 ): GroupResult<void> {
   const records = [...(replaced?.tombstones() ?? []), newGroupRecord(group)];
+  const [firstMemberId] = [...group.pendingJoinMembers, ...group.members.keys()];
   const onWriteCompleted = (errorCode: ErrorCode, isAppended = false): void => {
     if (errorCode === ErrorCode.NONE) {
       held.release();
@@ -137,12 +139,20 @@ function writeNewGroup(
     if (!isAppended) {
       if (replaced === undefined) context.groups.delete(group.groupId);
       else context.groups.set(replaced);
-    }
+    } else if (firstMemberId !== undefined) removeUnannounced(context, group, firstMemberId);
     held.fail(joinErrorResponse(errorCode, ''));
     // More clients may have joined while the record was being written.
     group.failPendingRequests(errorCode);
   };
   return { records, reply: undefined, onWriteCompleted };
+}
+
+/** Removes a member ID that its client never received. A rebalance would wait for it until its session expires. */
+function removeUnannounced(context: GroupContext, group: ClassicGroup, memberId: string): void {
+  const member = { memberId, groupInstanceId: null, reason: 'the new group could not be stored in time' };
+  context.timers.schedule(`unannounced-${group.groupId}-${memberId}`, 0, () =>
+    context.groups.get(group.groupId) === group ? leaveGroup(context, group, [member]) : EMPTY_RESULT,
+  );
 }
 
 function processJoin(join: JoinContext): GroupResult<void> {
