@@ -7,9 +7,10 @@
 import type { Int64 } from '../base/bytes/int64.ts';
 import type { Timestamp } from '../base/units.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
-import { attributes, codecOf, exactMaxTimestamp, NO_TIMESTAMP } from './batch.ts';
+import { attributes, BATCH_HEADER_BYTES, batchBytes, codecOf, exactMaxTimestamp, NO_TIMESTAMP } from './batch.ts';
 import { CODECS } from './compression/codec-numbers.ts';
 import { freeOutput } from './compression/free-output.ts';
+import { requireKafkaLz4Frame } from './compression/lz4.ts';
 import { CorruptRecords } from './corrupt-records.ts';
 import { deliveryTimeOf, deliveryTimeProblem, holdsCopies, holdsScheduledJobs } from './delivery-time.ts';
 import { jobHeaderProblem } from './job-headers.ts';
@@ -85,6 +86,9 @@ export function validateRecords(bytes: Buffer, at: number, rules: RecordRules): 
   }
   let cursor: RecordCursor | undefined;
   try {
+    const codec = codecOf(attributes(bytes, at));
+    if (codec === CODECS.lz4 && rules.origin === 'client' && topicReadsRecords(rules, codec))
+      requireKafkaLz4Frame(bytes.subarray(at + BATCH_HEADER_BYTES, at + batchBytes(bytes, at)));
     cursor = openRecords(bytes, at, rules);
     return validateEachRecord(cursor, bytes, at, rules);
   } catch (error) {

@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
 import { atDepth, fc } from '../base/random-tests.test-support.ts';
 import { ErrorCode } from '../protocol/error-codes.ts';
 import * as batch from './batch.ts';
 import { type BatchSpec, buildBatch, type NewRecord } from './builder.ts';
 import { CODECS } from './compression/codecs.ts';
+import { xxhash32 } from './compression/xxhash32.ts';
 import { crc32c } from './crc32c.ts';
+import { readRecords } from './reader.ts';
+import { withRecordBytes } from './recompress.ts';
 import { type InvalidBatches, type ValidationRules, validateBatches } from './validate.ts';
 
 const NOW = 1_700_000_000_000;
@@ -289,4 +292,52 @@ test('a batch with a plausible header has its records parsed only if the topic e
   const tooLow = changed((bytes) => bytes.writeBigInt64BE(BigInt(NOW), 35), { records });
   assert.ok(validateBatches(tooLow, { ...RULES, validatesRecords: true }).ok);
   assert.deepEqual(tooLow, valid({ records }));
+});
+
+describe('an LZ4 batch', () => {
+  const records = valid().subarray(batch.BATCH_HEADER_BYTES);
+  const [head, tail, empty] = [records.subarray(0, 5), records.subarray(5), Buffer.alloc(0)];
+  const skippable = Buffer.from('502a4d1800000000', 'hex');
+  const uint32 = (value: number) => Buffer.from(Uint32Array.of(value).buffer);
+  const hash = (bytes: Buffer) => uint32(xxhash32(bytes, 0, bytes.length));
+
+  /** A frame of stored blocks. */
+  function frame(blocks: Buffer[], flags = 0x60, blockDescriptor = 0x40): Buffer {
+    const contentSize = flags & 0x08 ? [...uint32(records.length), 0, 0, 0, 0] : [];
+    const descriptor = Buffer.of(flags, blockDescriptor, ...contentSize);
+    return Buffer.concat([
+      uint32(0x184d2204),
+      descriptor,
+      hash(descriptor).subarray(1, 2),
+      ...blocks.flatMap((block) => [uint32(block.length + 2 ** 31), block, flags & 0x10 ? hash(block) : empty]),
+      uint32(0),
+      flags & 0x04 ? hash(Buffer.concat(blocks)) : empty,
+    ]);
+  }
+  const batchOf = (...frames: Buffer[]) => withRecordBytes(valid(), 0, CODECS.lz4, Buffer.concat(frames));
+
+  for (const [fault, frames, message] of [
+    ['linked blocks', [frame([records], 0x40)], /linked/],
+    ['a skippable frame first', [skippable, frame([records])], /standard LZ4 frame/],
+    ['a skippable frame last', [frame([records]), skippable], /single LZ4 frame/],
+    ['a second frame', [frame([head]), frame([tail])], /single LZ4 frame/],
+    ['a reserved flag', [frame([records], 0x62)], /reserved/],
+    ['a reserved bit in its block descriptor', [frame([records], 0x60, 0x41)], /reserved/],
+    ['an empty block between others', [frame([head, empty, tail])], /empty block/],
+  ] as const) {
+    test(`with ${fault} is rejected from a producer, but is replicated and read once it is stored`, () => {
+      const bytes = batchOf(...frames);
+      const error = errorOf(bytes, { validatesRecords: true });
+      assert.equal(error.errorCode, ErrorCode.INVALID_RECORD);
+      assert.match(error.message, message);
+      assert.ok(validateBatches(bytes, { ...RULES, validatesRecords: false }).ok);
+      assert.ok(validateBatches(bytes, { ...RULES, validatesRecords: true, origin: 'replica' }).ok);
+      assert.equal([...readRecords(bytes, 0)].length, 2);
+    });
+  }
+
+  test('is accepted with any combination of checksums and content size, and with an empty last block', () => {
+    for (let flags = 0x60; flags <= 0x7c; flags += 4)
+      assert.ok(validateBatches(batchOf(frame([head, tail, empty], flags)), { ...RULES, validatesRecords: true }).ok);
+  });
 });

@@ -7,7 +7,7 @@
  *   0 int32 | [hash of all content int32]                                  end; all integers little-endian
  *
  * Frames are written as Kafka's Java client requires: independent blocks of at most 64 KiB and no content size. All
- * frames without a dictionary can be read.
+ * frames without a dictionary can be read, because a log may hold frames that were not validated.
  */
 import { CorruptRecords } from '../corrupt-records.ts';
 import { joinOutput } from './free-output.ts';
@@ -63,6 +63,26 @@ export function decompressLz4(bytes: Buffer, maxBytes: number, maxParts: number)
   return joinOutput(output.parts, bytes);
 }
 
+/**
+ * Throws CorruptRecords unless the Java client's Lz4BlockInputStream would read all of `bytes`. It supports only one
+ * frame, whose blocks are independent (KIP-57). Reads only the frame header and the block sizes.
+ */
+export function requireKafkaLz4Frame(bytes: Buffer): void {
+  if (uint32(bytes, 0) !== MAGIC) throw new CorruptRecords('the data does not begin with a standard LZ4 frame');
+  const header = readHeader(bytes, 4);
+  if (!header.independent) throw new CorruptRecords('Kafka requires independent LZ4 blocks, but these are linked');
+  if (header.hasReservedBits) throw new CorruptRecords('the LZ4 frame header sets reserved bits');
+  let at = header.end;
+  for (let sizeField = uint32(bytes, at); sizeField !== 0; sizeField = uint32(bytes, at)) {
+    at += 4 + (sizeField & ~STORED_BIT) + (header.blockHash ? 4 : 0);
+    // The Java client takes an empty stored block for the end mark.
+    if (sizeField === STORED_BIT && uint32(bytes, at) !== 0)
+      throw new CorruptRecords('the LZ4 frame continues after an empty block');
+  }
+  if (at + 4 + (header.contentHash ? 4 : 0) < bytes.length)
+    throw new CorruptRecords('Kafka requires a single LZ4 frame, but more data follows the first');
+}
+
 interface Output {
   readonly parts: Buffer[];
   total: number;
@@ -74,6 +94,7 @@ interface FrameHeader {
   readonly independent: boolean;
   readonly blockHash: boolean;
   readonly contentHash: boolean;
+  readonly hasReservedBits: boolean;
   readonly maxBlockBytes: number;
   readonly end: number;
 }
@@ -125,6 +146,7 @@ function readHeader(bytes: Buffer, at: number): FrameHeader {
     independent: (flags & 0x20) !== 0,
     blockHash: (flags & 0x10) !== 0,
     contentHash: (flags & 0x04) !== 0,
+    hasReservedBits: (flags & 0x02) !== 0 || (descriptor & 0x8f) !== 0,
     maxBlockBytes: 2 ** (8 + 2 * sizeCode),
     end: hashAt + 1,
   };
