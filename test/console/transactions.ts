@@ -37,7 +37,7 @@ export function testHangingTransactions(context: Context): void {
     const { served, page } = context();
     const admin = served.client.admin();
     await admin.createTopic({ name: 'audit' });
-    await leaveTransactionOpen(served.broker.bootstrapServers, 'audit');
+    await leaveTransactionOpen(served.broker.bootstrapServers, 'audit', 0);
     await page.open(served, '/transactions');
     await page.page.getByRole('table', { name: 'Hanging transactions' }).waitFor();
     await page.photograph('transactions-hanging');

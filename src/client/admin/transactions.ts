@@ -1,12 +1,20 @@
 /** Lists, describes and aborts transactions, and finds hanging transactions. */
 
 import { SluiceError } from '../../common/base/errors.ts';
-import type { BrokerId, Offset, ProducerId, Timestamp, TopicPartition } from '../../common/base/units.ts';
+import {
+  type BrokerId,
+  type Offset,
+  type ProducerId,
+  partitionName,
+  type Timestamp,
+  type TopicPartition,
+} from '../../common/base/units.ts';
 import { describeTransactions as describeTransactionsApi } from '../../common/protocol/apis/describe-transactions.ts';
 import { initProducerId } from '../../common/protocol/apis/init-producer-id.ts';
 import { listTransactions as listTransactionsApi } from '../../common/protocol/apis/list-transactions.ts';
 import { writeTxnMarkers } from '../../common/protocol/apis/write-txn-markers.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import { FIRST_COPIED_PRODUCER_ID } from '../../common/records/batch.ts';
 import { brokerError } from '../base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { findCoordinator } from '../cluster/find-coordinator.ts';
@@ -117,24 +125,51 @@ export interface OpenTransaction extends TopicPartition {
   readonly producer: ProducerState;
 }
 
+export interface FindHangingSettings extends CallSettings {
+  /**
+   * Skips transactions with a more recent record. By default, that applies only to the transactions of a mirror or a
+   * restore, or to all if the user may not describe every transactional ID.
+   */
+  readonly minAgeMs?: number;
+}
+
+/** Kafka's default for `transaction.max.timeout.ms`, which kafka-transactions.sh uses in the same way. */
+const MAX_TRANSACTION_MS = 15 * 60_000;
+
 /**
  * Finds open transactions in `partitions` that their coordinator is unaware of and will therefore never complete. These
- * block `read_committed` consumers. Skips transactions with a record newer than `since`. Rejects with
- * COORDINATOR_NOT_AVAILABLE if an unavailable coordinator might own one of them.
+ * block `read_committed` consumers. Rejects with COORDINATOR_NOT_AVAILABLE if an unavailable coordinator might own one
+ * of them.
  */
 export async function findHangingTransactions(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-  since: Timestamp,
-  settings: CallSettings = {},
+  { minAgeMs, ...settings }: FindHangingSettings = {},
 ): Promise<OpenTransaction[]> {
-  const described = allOrThrow(await describeProducers(cluster, partitions, settings));
-  const open = described.flatMap(({ topic, partition, producers }) =>
-    producers
-      .filter(({ transactionStart, lastTimestamp }) => transactionStart >= 0 && lastTimestamp <= since)
-      .map((producer) => ({ topic, partition, producer })),
+  const since = cluster.dependencies.clock.wallMs() - (minAgeMs ?? MAX_TRANSACTION_MS);
+  const isOld = ({ producer }: OpenTransaction): boolean => producer.lastTimestamp <= since;
+  // The source cluster ends the transactions of a mirror or a restore, so no coordinator here knows the healthy ones.
+  const candidates = (await openTransactions(cluster, partitions, settings)).filter(
+    (each) => isOld(each) || (minAgeMs === undefined && each.producer.producerId < FIRST_COPIED_PRODUCER_ID),
   );
-  if (open.length === 0) return [];
+  const { unknown: suspects } = await askCoordinators(cluster, candidates, settings);
+  // The coordinators are asked again too, because one that was just moving is missing from the first answer.
+  const { unknown, gap } = await askCoordinators(cluster, await stillOpen(cluster, suspects, settings), settings);
+  if (unknown.length > 0 && gap !== undefined) {
+    // The unavailable coordinator may have decided to commit, in which case an abort would break atomicity.
+    const message = `cannot tell whether the open transactions in ${formatPartitions(unknown)} are hanging, because ${gap}`;
+    throw new SluiceError('COORDINATOR_NOT_AVAILABLE', message, { retriable: true, remedy: OUTAGE_REMEDY });
+  }
+  return unknown.every(isOld) || (await seesAllTransactions(cluster)) ? unknown : unknown.filter(isOld);
+}
+
+/** Returns the transactions that no coordinator knows. `gap` says why a coordinator could not be asked. */
+async function askCoordinators(
+  cluster: Cluster,
+  open: readonly OpenTransaction[],
+  settings: CallSettings,
+): Promise<{ unknown: OpenTransaction[]; gap?: string }> {
+  if (open.length === 0) return { unknown: [] };
   const producerIds = [...new Set(open.map(({ producer }) => producer.producerId))];
   const { results: known, errors, uncoordinated } = await listAvailableTransactions(cluster, { producerIds });
   const details = await Promise.all(
@@ -148,12 +183,38 @@ export async function findHangingTransactions(
           (topicPartition) => topicPartition.topic === topic && topicPartition.partition === partition,
         ),
     );
-  const hanging = open.filter((transaction) => !isKnown(transaction));
-  const gap = errors[0]?.message ?? uncoordinated;
-  if (hanging.length === 0 || gap === undefined) return hanging;
-  // The unavailable coordinator may have decided to commit, in which case an abort would break atomicity.
-  const message = `cannot tell whether the open transactions in ${formatPartitions(hanging)} are hanging, because ${gap}`;
-  throw new SluiceError('COORDINATOR_NOT_AVAILABLE', message, { retriable: true, remedy: OUTAGE_REMEDY });
+  return { unknown: open.filter((transaction) => !isKnown(transaction)), gap: errors[0]?.message ?? uncoordinated };
+}
+
+/**
+ * A healthy transaction may have ended between the request to its partition and the one to its coordinator. A
+ * coordinator forgets a partition only after its marker is written, so a second look at the partition decides.
+ */
+async function stillOpen(
+  cluster: Cluster,
+  suspects: readonly OpenTransaction[],
+  settings: CallSettings,
+): Promise<OpenTransaction[]> {
+  if (suspects.length === 0) return [];
+  const partitions = new Map(
+    suspects.map(({ topic, partition }) => [partitionName(topic, partition), { topic, partition }]),
+  );
+  const startOf = ({ topic, partition, producer }: OpenTransaction): string =>
+    `${partitionName(topic, partition)} ${producer.transactionStart}`;
+  const starts = new Set((await openTransactions(cluster, [...partitions.values()], settings)).map(startOf));
+  return suspects.filter((suspect) => starts.has(startOf(suspect)));
+}
+
+async function openTransactions(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  settings: CallSettings,
+): Promise<OpenTransaction[]> {
+  return allOrThrow(await describeProducers(cluster, partitions, settings)).flatMap(({ topic, partition, producers }) =>
+    producers
+      .filter(({ transactionStart }) => transactionStart >= 0)
+      .map((producer) => ({ topic, partition, producer })),
+  );
 }
 
 /** Coordinators silently omit what the user may not describe. Only a wildcard ACL covers an ID that nobody uses. */

@@ -6,9 +6,9 @@ import { buildBatch } from '../../../src/common/records/builder.ts';
 /** Before version 12, a broker that does not verify transactions accepts those that no coordinator has begun. */
 const VERSION_WITHOUT_COORDINATOR = 11;
 
-/** Writes a record of a transaction that has been hanging for an hour. */
-export async function leaveTransactionOpen(bootstrapServers: string, topic: string): Promise<void> {
-  const timestamp = Date.now() - 3_600_000;
+/** Writes a record of a transaction that has been hanging for `ageMs`. */
+export async function leaveTransactionOpen(bootstrapServers: string, topic: string, ageMs = 3_600_000): Promise<void> {
+  const timestamp = Date.now() - ageMs;
   const producer = { producerId: 4000, producerEpoch: 0, baseSequence: 0, transactional: true };
   const records = buildBatch({ ...producer, records: [{ key: null, value: Buffer.from('x'), timestamp }] });
   await using cluster = new Cluster({ bootstrapServers });

@@ -70,6 +70,8 @@ async function startNode(context, transactionVersion) {
       connection.close();
       return records.map(({ key }) => key);
     },
+    findHanging: (...flags) =>
+      node.sluice.json('transactions find-hanging', ['transactions', 'find-hanging', ...flags]),
     hanging: async () => (await problemsOf(node.sluice, [])).filter(({ check }) => check === 'hanging-transaction'),
   };
   await node.start();
@@ -113,6 +115,7 @@ for (const version of [1, 2]) {
       const [finding, ...others] = await node.hanging();
       assert.match(finding.message, /orders-0 at offset 2$/);
       assert.deepEqual(others, []);
+      assert.deepEqual([(await node.findHanging()).length, await node.findHanging('--min-age', '15m')], [1, []]);
       await node.sluice.output([...argumentsOf(finding.commands[0]), '--yes']);
       assert.deepEqual(await node.committed(), ['first', 'next']);
       assert.deepEqual(await node.hanging(), []);
@@ -132,9 +135,11 @@ for (const version of [1, 2]) {
       assert.deepEqual(await node.committed(), ['first', 'last']);
     });
 
-    it('doctor does not report a transaction that is in progress', async (context) => {
+    it('neither doctor nor find-hanging reports a transaction that is in progress', async (context) => {
       const node = await startNode(context, version);
-      await node.write('first', async () => assert.deepEqual(await node.hanging(), []));
+      await node.write('first', async () =>
+        assert.deepEqual([await node.hanging(), await node.findHanging()], [[], []]),
+      );
     });
   });
 }

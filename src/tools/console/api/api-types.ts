@@ -883,7 +883,7 @@ export interface TransactionDetails extends TransactionSummary {
 
 /**
  * `GET /api/hanging-transactions` lists open transactions that their coordinator does not know about and will therefore
- * never complete. Transactions that wrote a record in the last 15 minutes are excluded.
+ * never complete. A transaction of a mirror or a restore is listed only if it has written no record for 15 minutes.
  */
 export interface HangingTransaction extends TopicPartition {
   readonly startOffset: string;

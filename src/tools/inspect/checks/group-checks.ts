@@ -205,7 +205,7 @@ function explainNext(stuck: StuckPartition): Explanation {
       if (name === undefined) {
         const find = {
           verb: 'transactions find-hanging',
-          options: ['--topic', `${topic}:${partition}`, '--min-age', '0s'],
+          options: ['--topic', `${topic}:${partition}`],
         };
         return {
           message,

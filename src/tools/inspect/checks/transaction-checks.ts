@@ -24,13 +24,9 @@ export async function checkHangingTransactions(
   topics: readonly string[],
   findings: Findings,
 ): Promise<void> {
-  const suspects = await findUnknown(cluster, await partitionsWithOpenTransactions(cluster, topics));
+  const confirmed = await findHanging(cluster, await partitionsWithOpenTransactions(cluster, topics));
   // A user who cannot describe every transactional ID would see healthy transactions as hanging.
-  if (suspects.length === 0 || !(await seesAllTransactions(cluster))) return;
-  // A healthy transaction may have ended between the request to its partition and the one to its coordinator.
-  const confirmed = (await findUnknown(cluster, suspects)).filter((each) =>
-    suspects.some((other) => isSame(each, other)),
-  );
+  if (confirmed.length === 0 || !(await seesAllTransactions(cluster))) return;
   for (const { topic, partition, producer } of confirmed.slice(0, MAX_REPORTED)) {
     const { producerId, transactionStart } = producer;
     const message = `a hanging transaction of producer ID ${producerId} blocks read_committed consumers of ${partitionName(topic, partition)} at offset ${transactionStart}`;
@@ -44,7 +40,7 @@ export async function checkHangingTransactions(
   if (confirmed.length <= MAX_REPORTED) return;
   findings.warning('hanging-transaction', `${confirmed.length - MAX_REPORTED} more transactions are hanging`, {
     remedy: 'This command lists all of them.',
-    commands: [{ verb: 'transactions find-hanging', options: ['--min-age', '0s'] }],
+    commands: [{ verb: 'transactions find-hanging' }],
   });
 }
 
@@ -59,22 +55,16 @@ async function partitionsWithOpenTransactions(cluster: Cluster, names: readonly 
       each !== undefined && each.offset < (ends.get(topic)?.[partition]?.offset ?? 0) ? [{ topic, partition }] : [],
     ),
   );
-  return open.length === 0 ? [] : (await describeProducers(cluster, open)).filter(({ ok }) => ok);
+  return open.length === 0
+    ? []
+    : (await describeProducers(cluster, open)).flatMap(({ ok, topic, partition }) =>
+        ok ? [{ topic, partition }] : [],
+      );
 }
 
 /** Other checks report unavailable coordinators. The source cluster completes the transactions of a mirror or a restore. */
-async function findUnknown(cluster: Cluster, places: readonly TopicPartition[]): Promise<OpenTransaction[]> {
-  if (places.length === 0) return [];
-  const partitions = new Map(
-    places.map(({ topic, partition }) => [partitionName(topic, partition), { topic, partition }]),
-  );
-  const found = await findHangingTransactions(cluster, [...partitions.values()], Number.POSITIVE_INFINITY).catch(
-    recoverWith([], 'COORDINATOR_NOT_AVAILABLE'),
-  );
+async function findHanging(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<OpenTransaction[]> {
+  if (partitions.length === 0) return [];
+  const found = await findHangingTransactions(cluster, partitions).catch(recoverWith([], 'COORDINATOR_NOT_AVAILABLE'));
   return found.filter(({ producer }) => producer.producerId < FIRST_COPIED_PRODUCER_ID);
-}
-
-function isSame(left: OpenTransaction, right: OpenTransaction): boolean {
-  const isSamePartition = left.topic === right.topic && left.partition === right.partition;
-  return isSamePartition && left.producer.transactionStart === right.producer.transactionStart;
 }

@@ -3,7 +3,6 @@
 import { availablePartitions } from '../../../../client/admin/availability.ts';
 import * as transactions from '../../../../client/admin/transactions.ts';
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
-import { systemClock } from '../../../../common/base/clock.ts';
 import type { TopicPartition } from '../../../../common/base/units.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -16,18 +15,18 @@ import { selectPartitions } from '../topics/partitions.ts';
 
 interface FindHangingOptions extends ClientOptions {
   readonly topic: readonly string[];
-  readonly minAge: string;
+  readonly minAge?: string;
 }
 
 const COLUMNS = ['topic', 'partition', 'startOffset', 'producerId', 'producerEpoch', 'lastTimestamp'];
 
 export async function findHangingTransactions(options: FindHangingOptions): Promise<void> {
-  const since = systemClock.wallMs() - duration('--min-age', options.minAge);
+  const minAgeMs = options.minAge === undefined ? undefined : duration('--min-age', options.minAge);
   await using cluster = await openCluster(options, 'sluice-transactions');
   const partitions = await partitionsToSearch(cluster, options.topic.map(parseTopicSelection));
   const { results: available, unavailable } = await availablePartitions(cluster, partitions);
   reportUnavailable(unavailable);
-  const found = await transactions.findHangingTransactions(cluster, available, since);
+  const found = await transactions.findHangingTransactions(cluster, available, { minAgeMs });
   const rows = found.map(({ topic, partition, producer }) => {
     const { transactionStart: startOffset, producerId, producerEpoch, lastTimestamp } = producer;
     return { topic, partition, startOffset, producerId, producerEpoch, lastTimestamp };

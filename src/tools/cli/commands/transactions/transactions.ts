@@ -37,7 +37,7 @@ export function addTransactionsCommand(program: Command): void {
       'find hanging transactions, which no coordinator will complete and which block read_committed consumers',
     ),
   )
-    .option('--min-age <duration>', 'ignore transactions whose last record is more recent than this duration', '15m')
+    .option('--min-age <duration>', 'ignore transactions whose last record is more recent than this duration')
     .action(lazy(async () => (await import('./find-hanging.ts')).findHangingTransactions));
 
   addDestroyOptions(command('abort <topic> <partition>', 'abort a hanging transaction in a partition'))

@@ -60,12 +60,10 @@ async function abortTransaction(request: ApiRequest): Promise<Done> {
   return {};
 }
 
-/** The default of `sluice transactions find-hanging`. A coordinator may need some time to end a transaction. */
-const MIN_AGE_MS = 15 * 60_000;
 /** A broker blocks other clients while it handles a DescribeProducers request, so keep each request small. */
 const MAX_PARTITIONS_PER_REQUEST = 1000;
 
-async function findHanging({ admin, cluster, clock, signal }: ApiRequest): Promise<HangingTransaction[]> {
+async function findHanging({ admin, cluster, signal }: ApiRequest): Promise<HangingTransaction[]> {
   const topics = await admin.listTopics({ signal });
   const silent = await silentBrokers(
     cluster,
@@ -74,11 +72,10 @@ async function findHanging({ admin, cluster, clock, signal }: ApiRequest): Promi
   const partitions = topics.flatMap(({ name: topic, partitions: list }) =>
     list.filter((each) => !isUnavailable(each, silent)).map(({ partition }) => ({ topic, partition })),
   );
-  const since = clock.wallMs() - MIN_AGE_MS;
   const found: HangingTransaction[] = [];
   for (let from = 0; from < partitions.length; from += MAX_PARTITIONS_PER_REQUEST) {
     const batch = partitions.slice(from, from + MAX_PARTITIONS_PER_REQUEST);
-    for (const { topic, partition, producer } of await transactions.findHangingTransactions(cluster, batch, since, {
+    for (const { topic, partition, producer } of await transactions.findHangingTransactions(cluster, batch, {
       signal,
     })) {
       const { transactionStart, producerId, producerEpoch, lastTimestamp: lastRecordAt } = producer;
