@@ -47,6 +47,11 @@ export class ClusterBackup {
   readonly #earlier: ReadonlyMap<string, SavedTopic>;
   readonly #checkpoint: (topics: SavedTopic[]) => Promise<void>;
   readonly #topics = new Map<string, TopicBackup>();
+  /**
+   * The topics that erase data by compaction. Nothing tells a client which records the cleaner has removed, so no
+   * earlier file of these topics is reused.
+   */
+  readonly #erasing = new Set<string>();
   readonly #leftOut = new Set<string>();
   readonly #progress = { step: 'saving' as const, done: 0, total: 0, bytes: 0 };
   #written = Promise.resolve();
@@ -189,6 +194,7 @@ export class ClusterBackup {
           Infinity,
         );
         const configs = explicitConfigs(job, described, 'topic');
+        if (isCompacted({ effectiveConfigs }) && limitsCompactionLag(values)) this.#erasing.add(name);
         this.#topics.set(name, { name, id, replicationFactor, configs, effectiveConfigs, partitions: [] });
       }
     }
@@ -231,6 +237,7 @@ export class ClusterBackup {
 
   #addPartition({ topic: name, partition, offset: startOffset }: FoundOffset, plannedAt: Timestamp): void {
     const topic = this.#topics.get(name)!;
+    const usable = usablePart(this.#job, topic, partition, this.#earlier.get(name));
     topic.partitions[partition] = new PartitionBackup(this.#job, {
       topic: name,
       topicId: topic.id,
@@ -240,7 +247,7 @@ export class ClusterBackup {
       isInLastBackup: this.#last.has(topic.id),
       isCompacted: isCompacted(topic),
       isTiered: isOn(topic, 'remote.storage.enable'),
-      ...usablePart(this.#job, topic, partition, this.#earlier.get(name)),
+      ...(!this.#erasing.has(name) && usable),
     });
   }
 }
@@ -273,4 +280,9 @@ function isOn({ configs }: Topic, name: string): boolean {
 
 function isCompacted({ effectiveConfigs }: Pick<SavedTopic, 'effectiveConfigs'>): boolean {
   return effectiveConfigs['cleanup.policy']?.includes('compact') === true;
+}
+
+/** The default is the largest 64-bit integer. */
+function limitsCompactionLag(configs: ReadonlyMap<string, string>): boolean {
+  return Number(configs.get('max.compaction.lag.ms')) <= Number.MAX_SAFE_INTEGER;
 }

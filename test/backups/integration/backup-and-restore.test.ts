@@ -328,6 +328,40 @@ test('a key stays deleted if its topic was compacted only between two backups', 
   assert.ok(restored.includes('other') && !restored.includes('deleted'), restored);
 });
 
+for (const [where, config, configs] of [
+  ['topic', {}, { 'max.compaction.lag.ms': '100' }],
+  ['broker', { 'log.cleaner.max.compaction.lag.ms': '100' }, {}],
+] as const) {
+  test(`a new backup holds no erased value if the ${where} limits the compaction lag`, async (context) => {
+    const source = await start(context, { config: { 'log.cleaner.backoff.ms': '10', ...config } });
+    const [target, directory] = [await start(context), temporary()];
+    await makeTopic(source.connection, topic, { configs: { 'cleanup.policy': 'compact', ...configs } });
+    const producer = source.client.producer();
+    for (const value of ['erased value', 'kept value']) await producer.send({ topic, key: value[0], value });
+    const stored = () =>
+      readdirSync(directory, { recursive: true, withFileTypes: true })
+        .flatMap((entry) => (entry.isFile() ? [readFileSync(join(entry.parentPath, entry.name))] : []))
+        .join();
+    await source.backup('create', directory);
+    assert.match(stored(), /erased value/);
+    await producer.send({ topic, key: 'e', value: null });
+    while ((await source.read(topic)).includes('erased value')) await delay(10);
+    await source.backup('create', directory);
+    await source.backup('prune', directory, '--keep', '1');
+    assert.doesNotMatch(stored(), /erased value/);
+    await target.backup('restore', directory);
+    assert.match(await target.read(topic), /kept value/);
+  });
+}
+
+test('a compacted topic without a maximum compaction lag is backed up incrementally', async (context) => {
+  const [source, directory] = [await start(context), temporary()];
+  await makeTopic(source.connection, topic, { configs: { 'cleanup.policy': 'compact' } });
+  await source.client.producer().send({ topic, key: 'key', value: 'value' });
+  await source.backup('create', directory);
+  assert.equal((await source.backup('create', directory)).copiedBytes, 0);
+});
+
 test('corruption and user errors are reported before anything changes', async (context) => {
   const [source, target, directory] = [await start(context), await start(context), temporary()];
   await makeTopic(source.connection, topic, { configs: { 'retention.ms': '3600000' } });
