@@ -54,6 +54,7 @@ export type {
   MirrorPlan,
   MirrorProblem,
   MirrorProgress,
+  MirrorPromotionOptions,
   MirrorRange,
   MirrorState,
   MirrorSummary,

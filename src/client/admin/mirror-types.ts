@@ -241,6 +241,15 @@ export interface MirrorSwitchOptions {
   readonly timeoutMs?: number;
 }
 
+/** Options for `promoteMirror`. */
+export interface MirrorPromotionOptions extends MirrorSwitchOptions {
+  /**
+   * Consumer groups that have moved to this cluster. Any other group that is ahead of the source and has no members
+   * here blocks the promotion, because it may only have been tested here.
+   */
+  readonly migratedGroups?: readonly string[];
+}
+
 /** Options for `verifyMirror`. */
 export interface MirrorVerifyOptions {
   readonly topics?: readonly string[];
@@ -270,7 +279,7 @@ export interface MirrorAdmin {
    * Stops mirroring for a planned cutover and resolves once the topics are writable. Rejects with POLICY_VIOLATION if
    * records would be lost or duplicated.
    */
-  promoteMirror(name: string, settings?: MirrorSwitchOptions & CallSettings): Promise<MirrorSwitch>;
+  promoteMirror(name: string, settings?: MirrorPromotionOptions & CallSettings): Promise<MirrorSwitch>;
   /** Makes the topics writable without depending on the source. The result reports possible data loss. */
   failOverMirror(name: string, settings?: MirrorSwitchOptions & CallSettings): Promise<MirrorSwitch>;
   /** Deletes a mirror. Rejects while it has topics. */
@@ -297,7 +306,7 @@ export interface MirrorCalls {
     MirrorVerification & { readonly cursor: string | null },
   ];
   /** The client polls with these until the step is `planned`, `done` or `refused`. */
-  promote: [Named & WithId & MirrorSwitchOptions, MirrorSwitch];
+  promote: [Named & WithId & MirrorPromotionOptions, MirrorSwitch];
   failover: [Named & WithId & MirrorSwitchOptions, MirrorSwitch];
   delete: [Named, null];
 }

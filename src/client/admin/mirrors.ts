@@ -11,9 +11,9 @@ import type {
   MirrorChange,
   MirrorPlan,
   MirrorProblem,
+  MirrorPromotionOptions,
   MirrorSummary,
   MirrorSwitch,
-  MirrorSwitchOptions,
   MirrorVerification,
   MirrorVerifyOptions,
   NewMirror,
@@ -118,7 +118,7 @@ export async function runMirrorCutover(
   cluster: Cluster,
   kind: MirrorSwitch['kind'],
   name: string,
-  { signal, ...options }: MirrorSwitchOptions & CallSettings,
+  { signal, ...options }: MirrorPromotionOptions & CallSettings,
 ): Promise<MirrorSwitch> {
   const { clock, random } = cluster.dependencies;
   const timeoutMs = options.timeoutMs ?? DEFAULT_CUTOVER_TIMEOUT_MS;

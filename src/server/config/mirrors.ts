@@ -78,6 +78,8 @@ export interface Cutover {
   readonly kind: 'promote' | 'failover';
   /** Patterns. Empty for all topics. */
   readonly topics: readonly string[];
+  /** The groups that may be ahead of the source without members. */
+  readonly migratedGroups?: readonly string[];
   readonly step: 'draining' | 'stopping' | 'sealing' | 'opening' | 'done' | 'refused';
   /** A promotion that has not reached `sealing` by this time is rejected. */
   readonly deadline: Timestamp;

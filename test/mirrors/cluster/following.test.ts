@@ -58,7 +58,7 @@ describe('a mirror', { concurrency: 5 }, () => {
     await target.admin.deleteGroups(['tried']);
     await target.commit('moved', 'orders', 3);
     await source.commit('rewound', 'orders', 0);
-    await target.admin.promoteMirror('site');
+    await target.admin.promoteMirror('site', { migratedGroups: ['moved'] });
     const offsets = await Promise.all(['moved', 'rewound', 'tried'].map((group) => target.offsets(group)));
     assert.deepEqual(offsets.flat(), ['orders:3', 'orders:0', 'orders:2']);
   });

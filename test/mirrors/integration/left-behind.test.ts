@@ -109,7 +109,7 @@ describe('cutover', { concurrency: true }, () => {
     await target.sluice('consume orders --group app --max 2');
     const named =
       /group app: .* orders-0 \(3 here, 1 on the source\).*reset-offsets app --topic orders:0 --to-offset 1 /s;
-    assert.match(await target.sluice('mirrors promote old --dry-run'), named);
+    assert.match(await target.sluice('mirrors promote old --dry-run --migrated-group app'), named);
     await site.eventually(async () => assert.match(await target.sluice('mirrors describe old'), named));
     const verified = await target.sluice('mirrors verify old');
     assert.match(verified, named);
@@ -120,7 +120,7 @@ describe('cutover', { concurrency: true }, () => {
     assert.ok(
       (await mirrorFindings(target.command)).some(({ message }) => message.includes('3 here, 1 on the source')),
     );
-    const output = await followAdvice(target.command, 'sluice mirrors promote old');
+    const output = await followAdvice(target.command, 'sluice mirrors promote old --migrated-group app');
     assert.match(output.split('[y/N]')[0]!, named);
     await followAdvice(target.command, /reset its offsets: (.*)/.exec(output)![1]!);
     assert.deepEqual(await target.offsets('app'), ['orders:1']);
@@ -144,36 +144,25 @@ describe('cutover', { concurrency: true }, () => {
     assert.deepEqual((await target.offsets('app')).sort(), ['orders:0', 'orders:1']);
   });
 
-  test('a group that is ahead of the source blocks promotion if it was last used on the source', async (context) => {
+  test('a group that is ahead and has no members blocks promotion until it is reset or named', async (context) => {
     const { site, source, target } = await startPair(context);
-    const groups = ['moved', 'right', 'tried'];
+    const groups = ['moved', 'tried'];
     await source.create('orders', [...'abcdef']);
     for (const group of groups) await source.commit(group, 'orders', 1);
     await target.sluice(`mirrors create old --from ${source.address}`);
-    for (const group of groups) {
+    for (const group of groups)
       await site.eventually(async () => assert.deepEqual(await target.offsets(group), ['orders:1']));
-      await target.commit(group, 'orders', 4);
-    }
-    const untilNoted = (text: string) =>
-      site.eventually(async () => {
-        const { notes = [] } = await target.admin.describeMirror('old');
-        assert.equal(notes.filter(({ message }) => message.includes(text)).length, groups.length);
-      });
-    await untilNoted('4 here, 1 on the source');
-    for (const group of groups) await source.commit(group, 'orders', 2);
-    await untilNoted('4 here, 2 on the source');
-    await target.commit('moved', 'orders', 5);
-    await target.refuses('mirrors promote old --yes', /last used on the source.*4 here, 2 on the source/);
-    const rejection = (await target.admin.promoteMirror('old', { dryRun: true })).refusal!;
-    assert.doesNotMatch(rejection, /moved/);
-    for (const advice of [
-      /sluice groups reset-offsets tried .*? --execute/,
-      /sluice groups reset-offsets right [^;]*? -b [^)]*/,
-    ])
-      await followAdvice(target.command, advice.exec(rejection)![0]);
-    assert.match(await target.sluice('mirrors promote old --yes'), /group moved: .*5 here, 2 on the source/);
+    for (const group of [...groups, 'only-here']) await target.commit(group, 'orders', 4);
+    await target.refuses('mirrors promote old --yes', /group moved: .*4 here, 1 on the source.*--migrated-group moved/);
+    const { refusal } = await target.admin.promoteMirror('old', { dryRun: true, migratedGroups: ['moved'] });
+    assert.doesNotMatch(refusal!, /group moved:|only-here/);
+    await followAdvice(target.command, /sluice groups reset-offsets tried .*? --execute/.exec(refusal!)![0]);
+    assert.match(
+      await target.sluice('mirrors promote old --migrated-group moved --yes'),
+      /group moved: .*4 here, 1 on the source/,
+    );
     const offsets = await Promise.all(groups.map((group) => target.offsets(group)));
-    assert.deepEqual(offsets.flat(), ['orders:5', 'orders:4', 'orders:2']);
+    assert.deepEqual(offsets.flat(), ['orders:4', 'orders:1']);
   });
 
   test('a group without members prevents a promotion while it commits, and is reported afterwards', async (context) => {

@@ -3,7 +3,7 @@ import { anything, type Check } from '../../base/arguments.ts';
 import { DRY_RUN_OPTIONS, dryRunOption, rejectUnknownOptions, unsupportedDryRun } from '../../base/unknown-options.ts';
 import type { Admin } from './admin.ts';
 import * as check from './admin-arguments.ts';
-import { cutoverSettings, mirrorChange, newMirror, verifySettings } from './mirror-arguments.ts';
+import { cutoverSettings, mirrorChange, newMirror, promotionSettings, verifySettings } from './mirror-arguments.ts';
 
 interface Signature {
   readonly isChange: boolean;
@@ -79,7 +79,7 @@ const SIGNATURES: Readonly<Record<keyof Admin, Signature>> = {
   pauseMirror: changes(data, call),
   resumeMirror: changes(data, call),
   verifyMirror: reads(data, verifySettings.check),
-  promoteMirror: changes(data, cutoverSettings.check),
+  promoteMirror: changes(data, promotionSettings.check),
   failOverMirror: changes(data, cutoverSettings.check),
   deleteMirror: changes(data, call),
 };

@@ -61,6 +61,7 @@ import type {
   MirrorChange,
   MirrorDescription,
   MirrorPlan,
+  MirrorPromotionOptions,
   MirrorSummary,
   MirrorSwitch,
   MirrorSwitchOptions,
@@ -143,7 +144,7 @@ import type { DeadLetterList, ListDeadLettersSettings } from '../../queue/admin/
 import type { CreateQueueOptions, QueueDescription } from '../../queue/admin/queues.ts';
 import type { RedriveRequest, RedriveResult } from '../../queue/admin/redrive.ts';
 import * as check from './admin-arguments.ts';
-import { cutoverSettings, mirrorChange, newMirror, verifySettings } from './mirror-arguments.ts';
+import { cutoverSettings, mirrorChange, newMirror, promotionSettings, verifySettings } from './mirror-arguments.ts';
 
 type TopicChangeSettings = ChangeSettings & QuotaSettings;
 type TopicDeletionSettings = CallSettings & QuotaSettings;
@@ -748,8 +749,8 @@ export class Admin implements MirrorAdmin {
     return verifyMirror(this.#cluster, checked('name', name, text), verifySettings(settings));
   }
 
-  async promoteMirror(name: string, settings?: MirrorSwitchOptions & CallSettings): Promise<MirrorSwitch> {
-    return runMirrorCutover(this.#cluster, 'promote', checked('name', name, text), cutoverSettings(settings));
+  async promoteMirror(name: string, settings?: MirrorPromotionOptions & CallSettings): Promise<MirrorSwitch> {
+    return runMirrorCutover(this.#cluster, 'promote', checked('name', name, text), promotionSettings(settings));
   }
 
   async failOverMirror(name: string, settings?: MirrorSwitchOptions & CallSettings): Promise<MirrorSwitch> {

@@ -3,6 +3,7 @@ import { SCRAM_MECHANISMS } from '../../../common/security/sasl/scram-keys.ts';
 import type {
   MirrorChange,
   MirrorLogin,
+  MirrorPromotionOptions,
   MirrorSwitchOptions,
   MirrorVerifyOptions,
   NewMirror,
@@ -84,9 +85,6 @@ export const verifySettings = settings<MirrorVerifyOptions & CallSettings>({
   topics: names,
   full: flag,
 });
-export const cutoverSettings = settings<MirrorSwitchOptions & CallSettings>({
-  signal: abortSignal,
-  topics: names,
-  dryRun: flag,
-  timeoutMs: wholeNumber(1),
-});
+const cutover = { signal: abortSignal, topics: names, dryRun: flag, timeoutMs: wholeNumber(1) };
+export const cutoverSettings = settings<MirrorSwitchOptions & CallSettings>(cutover);
+export const promotionSettings = settings<MirrorPromotionOptions & CallSettings>({ ...cutover, migratedGroups: names });

@@ -10,7 +10,7 @@ export type Call = {
 }[keyof MirrorCalls];
 
 /**
- * One stored config value must hold the topics and groups, the exclude list, a cutover's topics, the configs and a
+ * One stored config value must hold the topics and groups, the exclude list, a cutover's topics and groups, the configs and a
  * rejection reason.
  */
 const MAX_FIELD_BYTES = 7000;
@@ -53,6 +53,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   configs: CONFIGS,
   addTopics: PATTERNS,
   addGroups: NAMES,
+  migratedGroups: NAMES,
   setConfigs: CONFIGS,
   resetConfigs: NAMES,
   replicationFactor: COUNT,
@@ -93,6 +94,7 @@ export function readCall(action: string, bytes: Buffer): Call {
     if (!isValid(body[field])) throw new SluiceError('INVALID_REQUEST', `${field} must be ${wanted}`);
   }
   checkSizes(body);
+  checkSizes({ topics: body['topics'], groups: body['migratedGroups'] });
   return { action, body } as unknown as Call;
 }
 

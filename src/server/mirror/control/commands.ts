@@ -332,7 +332,7 @@ export class Commands {
 
   async #cutover(kind: Cutover['kind'], request: MirrorCalls['promote'][0]): Promise<MirrorSwitch> {
     const control = this.#control;
-    const { name, id, topics = [], timeoutMs = DEFAULT_CUTOVER_MS } = request;
+    const { name, id, topics = [], migratedGroups, timeoutMs = DEFAULT_CUTOVER_MS } = request;
     if (this.#find(name).switch?.id === id) return this.#progressOf(this.#find(name));
     const earlier = this.#earlierCutover(this.#find(name), kind, id);
     if (earlier !== undefined) return earlier;
@@ -341,7 +341,7 @@ export class Commands {
     const step = kind === 'promote' ? 'draining' : 'stopping';
     const deadline = control.clock.wallMs() + timeoutMs;
     const replaced = isRunning(mirror.switch) ? idsOf(mirror.switch!).slice(0, MAX_REPLACED) : [];
-    const change: Cutover = { id, kind, topics, step, deadline, refusal: null, replaced };
+    const change: Cutover = { id, kind, topics, migratedGroups, step, deadline, refusal: null, replaced };
     const refusal =
       whyNoCutover(control, mirror, change) ??
       (request.dryRun && kind === 'promote' ? await this.#rehearse(mirror, change) : undefined);

@@ -141,6 +141,7 @@ async function checkedEnds(job: Job, change: Cutover, topics: readonly LocalTopi
     await job.following.obstacles(
       job,
       topics.map(({ name }) => name),
+      change.migratedGroups ?? [],
     ),
   );
   const ends = await sourceEnds(job, topics, 'read_uncommitted');

@@ -8,6 +8,7 @@ import { followAcls } from './acls.ts';
 import { groupObstacles } from './compare-groups.ts';
 import { type GroupScope, groupScope } from './group-scope.ts';
 import { GroupSyncer } from './groups.ts';
+import { rejectionsOfGroupsAhead } from './groups-ahead.ts';
 import { followStarts, followsStart } from './log-starts.ts';
 import { Planner } from './plan.ts';
 import { attempt, type Problems } from './problems.ts';
@@ -78,13 +79,13 @@ export class Following {
    * Finds groups that would skip or reprocess records if these topics were promoted now, and mismatched partition
    * counts.
    */
-  async obstacles(job: MirrorJob, names: readonly string[]): Promise<Problems> {
+  async obstacles(job: MirrorJob, names: readonly string[], migratedGroups: readonly string[]): Promise<Problems> {
     const source = await readSourceTopics(job);
     const scope = await scopeOf(job, source, names, false);
     const ofTopics = [...scope.topics.values()].flatMap((topic) => partitionDifference(topic, source));
     const ofGroups = await attempt(job, 'groups', async () => [
       ...(await groupObstacles(scope)),
-      ...((await this.#rounds.get(job.mirror.name)?.groups.rejections(scope)) ?? []),
+      ...(await rejectionsOfGroupsAhead(scope, migratedGroups)),
     ]);
     return [...ofTopics, ...ofGroups];
   }

@@ -1,11 +1,10 @@
 /**
  * Finds groups whose offsets are ahead of the source. That is expected if their consumers were migrated first, but if
- * they were only tested against the mirror, they would skip records. Such a group is always reported, and it blocks
- * promotion if its last commit was on the source.
+ * they were only tested against the mirror, they would skip records. Such a group is always reported. No evidence
+ * tells the two cases apart once it has no members, so it then blocks a promotion that does not name it as migrated.
  */
 
 import type { ListedGroup } from '../../../client/admin/groups.ts';
-import type { MirrorProblem } from '../../../client/admin/mirror-types.ts';
 import { shellCommand } from '../../../common/base/text/shell-command.ts';
 import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import { isQueue } from '../../../common/config-names/queues.ts';
@@ -15,6 +14,9 @@ import type { LocalTopic, MirrorJob } from '../parts.ts';
 import { positionsOf } from './compare-groups.ts';
 import { type GroupScope, groupsOf, isLocal, isShareGroup, mayHaveMembers, titleOf } from './group-scope.ts';
 import { attemptEach, hasCode, isDenied, type Problems } from './problems.ts';
+
+/** A rejection is stored with a limited length, which the reset command for many partitions would exceed. */
+const MAX_QUOTED_RESET_LENGTH = 300;
 
 type Position = TopicPartition & { readonly offset: Offset };
 
@@ -29,40 +31,6 @@ interface Lead extends TopicPartition {
   readonly there: Offset | undefined;
 }
 
-/**
- * Tracks, per topic, the cluster on which a group was last active. This state is not persisted, so a new coordinator
- * starts without it.
- */
-export class LastUse {
-  #seen: Positions | undefined;
-  readonly #atSource = new Set<string>();
-
-  /**
-   * `here` must have been read first. If the offsets changed on both clusters since the last round, the order is
-   * unknown.
-   */
-  observe(now: Positions, hasMembers: boolean): void {
-    const seen = this.#seen ?? now;
-    for (const topic of movedTopics(seen.there, now.there)) this.#atSource.add(topic);
-    for (const topic of movedTopics(seen.here, now.here)) this.#atSource.delete(topic);
-    if (hasMembers) this.#atSource.clear();
-    this.#seen = now;
-  }
-
-  /**
-   * The topics last consumed on the source, except those for which `here` shows local activity since the last round.
-   */
-  atSource(here: readonly Position[]): ReadonlySet<string> {
-    const moved = movedTopics(this.#seen?.here ?? [], here);
-    return new Set([...this.#atSource].filter((topic) => !moved.has(topic)));
-  }
-}
-
-function movedTopics(before: readonly Position[], after: readonly Position[]): Set<string> {
-  const former = new Map(before.map((each) => [nameOf(each), each.offset]));
-  return new Set(after.filter((each) => former.get(nameOf(each)) !== each.offset).map(({ topic }) => topic));
-}
-
 export async function readPositions(scope: GroupScope, group: ListedGroup): Promise<Positions> {
   const { local, source, image } = scope.job;
   // A queue keeps its state in its log.
@@ -73,7 +41,7 @@ export async function readPositions(scope: GroupScope, group: ListedGroup): Prom
 }
 
 /**
- * Used by `verify` and promotions. After a promotion, only local groups count: the others are ahead because their
+ * The notes of `verify` and promotions. After a promotion, only local groups count: the others are ahead because their
  * consumers have started.
  */
 export async function groupsAhead(job: MirrorJob, topics: readonly LocalTopic[]): Promise<Problems> {
@@ -82,16 +50,36 @@ export async function groupsAhead(job: MirrorJob, topics: readonly LocalTopic[])
   const { groups, problems } = await groupsOf(job, job.local);
   const isMirrored = topics.some(({ state }) => state !== undefined);
   const candidates = [...groups.values()].filter(({ id }) => isMirrored || isLocal(job, id));
-  const notes = await attemptEach(job, candidates, titleOf, async (group) => {
+  return [...problems, ...(await checkEach(scope, candidates, noteIfAhead))];
+}
+
+/**
+ * The groups that block a promotion. Ignores share groups, whose offsets also advance without workers when records
+ * expire.
+ */
+export async function rejectionsOfGroupsAhead(scope: GroupScope, migrated: readonly string[]): Promise<Problems> {
+  const { job } = scope;
+  const { groups, problems } = await groupsOf(job, job.local);
+  const idle = [...groups.values()].filter(
+    (group) => isLocal(job, group.id) && !mayHaveMembers(group) && !isShareGroup(group) && !migrated.includes(group.id),
+  );
+  return [...problems, ...(await checkEach(scope, idle, rejectionIfAhead))];
+}
+
+function checkEach(
+  scope: GroupScope,
+  groups: readonly ListedGroup[],
+  check: (scope: GroupScope, group: ListedGroup, positions: Positions) => Problems,
+): Promise<Problems> {
+  return attemptEach(scope.job, groups, titleOf, async (group) => {
     try {
-      return noteIfAhead(scope, group, await readPositions(scope, group));
+      return check(scope, group, await readPositions(scope, group));
     } catch (error) {
       // The source may reject a request for a group that exists only on this cluster.
       if (isDenied(error) || hasCode(error, 'UNSUPPORTED_VERSION')) return [];
       throw error;
     }
   });
-  return [...problems, ...notes];
 }
 
 export function noteIfAhead(scope: GroupScope, group: ListedGroup, positions: Positions): Problems {
@@ -102,24 +90,19 @@ export function noteIfAhead(scope: GroupScope, group: ListedGroup, positions: Po
   return [{ subject: titleOf(group), message: `the group ${textOf(leads)}`, remedy }];
 }
 
-/**
- * Ignores share groups: their offsets advance without workers when records expire, so their last activity is unknown.
- */
-export async function rejectionIfAhead(scope: GroupScope, own: ListedGroup, use: LastUse): Promise<MirrorProblem[]> {
-  if (mayHaveMembers(own) || isShareGroup(own)) return [];
-  const positions = await readPositions(scope, own);
-  const topics = use.atSource(positions.here);
-  const leads = leadsOf(positions).filter(({ topic }) => topics.has(topic));
+function rejectionIfAhead(scope: GroupScope, group: ListedGroup, positions: Positions): Problems {
+  const leads = leadsOf(positions);
   if (leads.length === 0) return [];
-  const rows = leads.map((each) => ({ ...each, offset: each.here }));
-  const keep = resetCommand(own, rows, '-b', scope.job.mirror.from);
-  return [
-    {
-      subject: titleOf(own),
-      message: `the group was last used on the source, but ${textOf(leads)}`,
-      remedy: `If the group was only tested here, ${undoHere(scope, own, leads)} ; if the offsets on this cluster are correct, run this against the source cluster with your credentials: ${keep}`,
-    },
-  ];
+  const keep = shellCommand(
+    group.id.startsWith('-') ? [`--migrated-group=${group.id}`] : ['--migrated-group', group.id],
+  );
+  const reset = undoHere(scope, group, leads);
+  const undo =
+    reset.length <= MAX_QUOTED_RESET_LENGTH
+      ? reset
+      : `reset its offsets with the command shown by: sluice mirrors describe ${scope.job.mirror.name}`;
+  const remedy = `If the group's consumers have moved to this cluster, promote with ${keep} ; if the group was only tested here, ${undo}`;
+  return [{ subject: titleOf(group), message: `the group has no members, ${textOf(leads)}`, remedy }];
 }
 
 /** Skips topics with no offsets on the source, because the group never consumed them there. */
@@ -158,9 +141,9 @@ function undoHere({ job }: GroupScope, group: ListedGroup, leads: readonly Lead[
   return `reset its offsets: ${resetCommand(group, rows)}`;
 }
 
-function resetCommand(group: ListedGroup, rows: readonly Position[], ...flags: string[]): string {
+function resetCommand(group: ListedGroup, rows: readonly Position[]): string {
   const { topic, partition, offset } = rows[0]!;
-  const reset = (...how: string[]): string => groupCommand('reset-offsets', group, ...how, '--execute', ...flags);
+  const reset = (...how: string[]): string => groupCommand('reset-offsets', group, ...how, '--execute');
   if (rows.length === 1) return reset('--topic', `${topic}:${partition}`, '--to-offset', String(offset));
   const lines = rows.map((each) => `${each.topic},${each.partition},${each.offset}`);
   return `${shellCommand(['printf', String.raw`%s\n`, ...lines])} | ${reset('--from-file', '-')}`;

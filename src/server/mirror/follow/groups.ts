@@ -15,7 +15,7 @@ import {
   type SyncResult,
   titleOf,
 } from './group-scope.ts';
-import { LastUse, noteIfAhead, readPositions, rejectionIfAhead } from './groups-ahead.ts';
+import { noteIfAhead, readPositions } from './groups-ahead.ts';
 import { attemptEach, hasCode, hashOf, isDenied, type Problems } from './problems.ts';
 import { followDeletedProgress, readProgress, syncGroupConfigs, syncProgress } from './share-groups.ts';
 import { CommitRhythm } from './source-commits.ts';
@@ -35,8 +35,6 @@ export class GroupSyncer {
    * group is synchronized.
    */
   readonly #unstored = new Map<string, boolean>();
-  /** Tracked only for groups that are no longer synchronized. */
-  readonly #uses = new Map<string, LastUse>();
   #notes: Problems = [];
   readonly #mayRewind: (topic: string) => boolean;
 
@@ -59,14 +57,11 @@ export class GroupSyncer {
     const [source, local] = await Promise.all([groupsOf(job, job.source), groupsOf(job, job.local)]);
     const all = new Map([...local.groups, ...source.groups]);
     for (const id of this.#written.keys()) if (!all.has(id)) this.#written.delete(id);
-    for (const id of this.#uses.keys()) if (!local.groups.has(id)) this.#uses.delete(id);
     const notes: Problems[] = [];
     const watch = async (own: ListedGroup | undefined): Promise<void> => {
       // Skip the final round: a partial promotion reads only the commits for its own topics.
       if (own === undefined || isLast) return;
-      const positions = await readPositions(scope, own);
-      this.#uses.getOrInsertComputed(own.id, () => new LastUse()).observe(positions, mayHaveMembers(own));
-      notes.push(noteIfAhead(scope, own, positions));
+      notes.push(noteIfAhead(scope, own, await readPositions(scope, own)));
     };
     // A queue's share group is named after the queue, and has configs even before its first worker starts.
     const configured = new Set([...topics.keys()].filter((name) => isQueue(topicConfigsOf(job.image(), name))));
@@ -106,14 +101,6 @@ export class GroupSyncer {
   /** The groups that were ahead of the source in the last round. */
   get notes(): Problems {
     return this.#notes;
-  }
-
-  /** The groups that are ahead of the source but were last active there. They block promotion. */
-  async rejections(scope: GroupScope): Promise<Problems> {
-    if (this.#uses.size === 0) return [];
-    const { groups } = await groupsOf(scope.job, scope.job.local);
-    const watched = [...this.#uses].flatMap(([id, use]) => (groups.has(id) ? [{ id, use }] : []));
-    return attemptEach(scope.job, watched, titleOf, ({ id, use }) => rejectionIfAhead(scope, groups.get(id)!, use));
   }
 
   nextCommitDueMs(id: string): number {

@@ -13,6 +13,7 @@ import { printCutover } from './display.ts';
 
 interface CutoverOptions extends ClientOptions {
   readonly topic: readonly string[];
+  readonly migratedGroup?: readonly string[];
   readonly wait: string;
   readonly dryRun: boolean;
   readonly yes: boolean;
@@ -30,7 +31,7 @@ export async function runCutover(kind: MirrorSwitch['kind'], name: string, optio
   const admin = new Admin(cluster);
   const run = (dryRun: boolean) =>
     kind === 'promote'
-      ? admin.promoteMirror(name, { ...settings, dryRun })
+      ? admin.promoteMirror(name, { ...settings, migratedGroups: options.migratedGroup, dryRun })
       : admin.failOverMirror(name, { ...settings, dryRun });
   if (!dryRun) await confirm(options, async () => planMirrorCutover(name, topics, await run(true)), 'always');
   const result = await run(dryRun);

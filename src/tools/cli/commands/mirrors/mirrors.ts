@@ -126,7 +126,16 @@ export function addMirrorsCommand(program: Command): void {
     .option('--full', 'compare all records instead of only those at the start and end of each partition', false)
     .action(lazy(async () => (await import('./describe.ts')).verifyMirror));
   for (const [kind, description] of CUTOVERS) {
-    withTopics(addDestroyOptions(add(`${kind} <mirror>`, description)))
+    const command = withTopics(addDestroyOptions(add(`${kind} <mirror>`, description)));
+    if (kind === 'promote') {
+      command.option(
+        '--migrated-group <group>',
+        'keep the offsets of this consumer group, which has moved to this cluster but has no members now (repeatable)',
+        collect,
+        [],
+      );
+    }
+    command
       .option('--wait <duration>', 'how long to wait for the cutover or failover to complete', '5m')
       .action(lazy(async () => (await import('./cutover.ts')).runCutover.bind(undefined, kind)));
   }
