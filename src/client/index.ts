@@ -1,5 +1,7 @@
 /** The public API of the client. `sluice` exports all of it too. */
 
+import '../common/base/process/require-node.ts';
+
 export type {
   BrokerErrorCode,
   ClientErrorCode,
