@@ -63,6 +63,7 @@ export function startSecuredCluster(): Promise<RunningCluster> {
     config: {
       'unclean.leader.election.interval.ms': 50,
       // The internal topics must outlive two stopped brokers.
+      'min.insync.replicas': 1,
       'transaction.state.log.min.isr': 1,
       'share.coordinator.state.topic.min.isr': 1,
     },
