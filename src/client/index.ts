@@ -10,6 +10,7 @@ export type {
   SluiceErrorCode,
 } from '../common/base/error-codes.ts';
 export { type SchemaIssue, SluiceError, type SluiceErrorDetails } from '../common/base/errors.ts';
+export type { Instant } from '../common/base/instant.ts';
 export type { LogLevel } from '../common/base/logging/logger.ts';
 export type { BrokerId, LeaderEpoch, Offset, Timestamp, TopicPartition } from '../common/base/units.ts';
 export type { Uuid } from '../common/base/uuid.ts';

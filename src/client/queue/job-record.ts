@@ -2,6 +2,7 @@
 
 import { isBytes } from '../../common/base/bytes/is-bytes.ts';
 import type { Clock } from '../../common/base/clock.ts';
+import { toEpochMs } from '../../common/base/instant.ts';
 import { parseDate } from '../../common/base/text/parse-date.ts';
 import type { Timestamp } from '../../common/base/units.ts';
 import { MAX_BACKOFF_MS } from '../../common/protocol/apis/delivery-failure.ts';
@@ -103,9 +104,7 @@ const ADD_OPTIONS = {
   id: shortText,
   key: text,
   delayMs: must('a finite number', Number.isFinite),
-  at: must('a date, or milliseconds since the epoch', (value) =>
-    Number.isFinite(value instanceof Date ? +value : value),
-  ),
+  at: must('a date, or milliseconds since the epoch', (value) => Number.isFinite(toEpochMs(value))),
 };
 
 const QUEUE_OPTIONS = ['id', 'priority', 'attempts', 'backoff'] as const;
@@ -153,15 +152,17 @@ function delayOptionOf({ at, delayMs }: AddOptions): string | undefined {
 }
 
 function dueTime(options: AddOptions, nowMs: Timestamp): Timestamp {
-  const { at, delayMs } = options;
-  const dueMs = Math.ceil(at === undefined ? nowMs + delayMs! : Number(at));
+  const { delayMs } = options;
+  const at = toEpochMs(options.at);
+  const dueMs = Math.ceil(at === undefined ? nowMs + delayMs! : at);
   // A delay must also be accepted under a fake Date that starts in 1970.
   const shiftMs = at === undefined ? Math.max(0, MIN_TIME_MS - nowMs) : 0;
   if (deliveryTimeProblem(dueMs + shiftMs, nowMs + shiftMs) === undefined) return dueMs;
   const problem =
     dueMs > nowMs ? 'is more than a year ahead' : 'looks like seconds or a duration rather than a timestamp';
-  const remedy = 'Specify delayMs in milliseconds from now, or at as a Date or milliseconds since the epoch.';
-  throw invalidOption(`${delayOptionOf(options)} ${Number(at ?? delayMs)} ${problem}`, remedy);
+  const remedy =
+    'Specify delayMs in milliseconds from now, or at as a Date, a Temporal.Instant or milliseconds since the epoch.';
+  throw invalidOption(`${delayOptionOf(options)} ${at ?? delayMs} ${problem}`, remedy);
 }
 
 /** An application may set the header directly, in which case the leader validates it. */

@@ -5,6 +5,7 @@
 import { queueMicrotask } from '../../common/base/clock.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { exactTimestampOf } from '../../common/base/exact-values.ts';
+import { type Instant, toEpochMs } from '../../common/base/instant.ts';
 import { withTimeout } from '../../common/base/scheduling/waiting.ts';
 import type { Timestamp } from '../../common/base/units.ts';
 import {
@@ -64,8 +65,11 @@ export interface OutgoingRecord<K, V> {
   readonly headers?:
     | Readonly<Record<string, Uint8Array | string | null>>
     | readonly { readonly key: string; readonly value: Uint8Array | string | null }[];
-  /** Milliseconds since the epoch. Default: the current time, which `sendAll` reads once for all its records. */
-  readonly timestamp?: Timestamp | Date;
+  /**
+   * Milliseconds since the epoch, a `Date`, or a `Temporal.Instant`, which is rounded down to a millisecond. Default: the
+   * current time, which `sendAll` reads once for all its records.
+   */
+  readonly timestamp?: Timestamp | Date | Instant;
   /** The `exactTimestamp` of a consumed record. Written in place of `timestamp` if it rounds to `timestamp`. */
   readonly exactTimestamp?: bigint;
 }
@@ -500,7 +504,7 @@ export class Producer<K, V> implements AsyncDisposable {
       // The producer rejects an undefined value, which is more often a mistake than a tombstone.
       value: record.value === undefined ? (undefined as never) : serialized(this.#value, record.value, topic, 'value'),
       headers,
-      timestamp: timestamp instanceof Date ? timestamp.getTime() : this.#exactTimestamp(record, timestamp),
+      timestamp: this.#exactTimestamp(record, toEpochMs(timestamp)),
       dependents,
     };
   }
