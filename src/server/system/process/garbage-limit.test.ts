@@ -24,9 +24,9 @@ function withLimit(limitMiB: number, script: string) {
     console.log(JSON.stringify(await (async () => { ${script} })()));`;
   const env = { ...process.env, SLUICE_BROKER_MEMORY_BYTES: String(limitMiB * MIB) };
   const file = fileBeside(import.meta.url, 'garbage-limit');
-  // Otherwise a collection that V8 began while it loaded the sources could end in the middle of the script.
-  const flags = ['--no-incremental-marking', '--input-type=module'];
-  return JSON.parse(execFileSync(process.execPath, [...flags, '-e', program, file], { env, encoding: 'utf8' }));
+  return JSON.parse(
+    execFileSync(process.execPath, ['--input-type=module', '-e', program, file], { env, encoding: 'utf8' }),
+  );
 }
 
 test('checks come sooner as memory fills, and never keep the process alive', () => {
