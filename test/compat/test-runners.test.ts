@@ -97,7 +97,7 @@ test('Vitest gives each test an empty cluster, and prints the cluster state afte
   writeFileSync(join(project, 'fixtures.test.mts'), block('ts vitest', 'clusterFixtures') + more);
   await assertTypes('fixtures.test.mts');
   const { output } = await vitest(project, ['fixtures.test.mts']);
-  assert.match(output, /Tests +2 failed \| 5 passed/);
+  assert.match(output, /Tests +2 failed \| 4 passed \| 1 expected fail/);
   assert.deepEqual(output.match(/The cluster of .*/g), ['The cluster of "fails":', 'The cluster of "hangs":']);
   assert.equal(output.match(REPORT)?.length, 2, output);
   assert.doesNotMatch(output, /Unhandled|close timed out/);
