@@ -49,7 +49,7 @@ const LAYERS = Object.entries(PARTS).flatMap(([part, layers]) =>
 const STORAGE_LAYERS = [
   ['base'],
   ['files'],
-  ['segment'],
+  ['segment', 'journal'],
   ['producers'],
   ['record-work'],
   ['log'],

@@ -56,6 +56,7 @@ const SHORT_HISTORIES: readonly (readonly [string, readonly Step[]])[] = [
       'transact',
     ),
   ],
+  ['journaled appends', history(...Array(14).fill('acknowledge'), 'truncate', 'acknowledge', 'acknowledge')],
   ['a restart after a failed fsync', history('append', 'transact', 'failSync', 'append', 'flush', 'losePower')],
   ['checkpoints', history('append', 'flush', 'time', 'background', 'truncate', 'append', 'roll', 'append', 'time')],
 ];

@@ -33,6 +33,10 @@ const PRODUCERS = 3;
 const ACTIONS = {
   append: (context) => append(context, { idempotent: false }),
   produce: (context) => append(context, { idempotent: true }),
+  acknowledge: async (context) => {
+    append(context, { idempotent: true });
+    await context.world.settle();
+  },
   follow: (context) => follow(context, { maxGap: 0 }),
   followCompacted: (context) => follow(context, { maxGap: 3 }),
   transact,
@@ -115,6 +119,7 @@ const WEIGHTS: Readonly<Record<StepKind, number>> = {
   flushInBackground: 3,
   transact: 20,
   failSync: 1,
+  acknowledge: 15,
 };
 
 const TOTAL_WEIGHT = Object.values(WEIGHTS).reduce((sum, weight) => sum + weight, 0);

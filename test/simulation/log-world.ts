@@ -88,6 +88,8 @@ export class LogWorld {
         minLogsInBulk: this.#starts % 2 === 0 ? 1 : undefined,
         // The logs are small. With these limits, two of three processes write snapshots at which recovery resumes.
         flushLimits: this.#starts % 3 === 0 ? undefined : { maxRescanBytes: 200, minSnapshotBytes: 64, maxAgeMs: 2000 },
+        // A file holds a few commits, and some steps let it grow old.
+        journalLimits: { maxFileBytes: 5 * 4096, maxAgeMs: 30_000 },
         maxIndexBytes: 512,
         writerThread: this.#starts % 4 < 2 ? 'always' : 'never',
         // The model knows every batch. compaction-model.integration.test.ts covers the cleaner.
@@ -160,8 +162,14 @@ export class LogWorld {
   async killAndRestart(): Promise<void> {
     // The outcome of the last operations on a failed disk is unknown, as it is after a power loss.
     if (this.#failedDirectories().size > 0) return this.losePowerAndRestart();
+    await this.#kill();
+  }
+
+  /** Replay may undo a truncation that was not durable yet, as a power loss may. */
+  async #kill(): Promise<void> {
+    const mayUndo = [...this.manager.all()].some((log) => Log.partsOf(log).journal.cancelledToken !== undefined);
     this.disk.kill();
-    await this.#restart(false);
+    await this.#restart(mayUndo);
   }
 
   /** Fails an fsync of the log, and restarts the broker but not the machine, whose page cache still has the lost pages. */
@@ -172,9 +180,7 @@ export class LogWorld {
     this.disk.fault = (operation, path) => (operation === 'sync' && isAffected(path) ? { code: 'EIO' } : undefined);
     await this.run(log.flush()).catch(() => undefined);
     this.disk.fault = undefined;
-    if (!this.disk.isUp) return;
-    this.disk.kill();
-    await this.#restart(false);
+    if (this.disk.isUp) await this.#kill();
   }
 
   async losePowerAndRestart(): Promise<void> {
@@ -307,7 +313,7 @@ function newPartition(index: number): WorldPartition {
       fileDeleteDelayMs: 1000,
       maxMessageBytes: 100_000,
       flushMs: index === 1 ? 3000 : NEVER_MS,
-      flushMessages: index === 2 ? 10 : NEVER_MS * 8,
+      flushMessages: [1, NEVER_MS * 8, 10][index % 3]!,
     },
     model: new PartitionModel(),
   };

@@ -8,6 +8,8 @@ export type Mark =
   | 'node runs already'
   | 'log is created late'
   | 'log is opened late'
+  | 'journal file is freed'
+  | 'journal restores batches'
   | 'replica is rebuilt'
   | 'former leader denies a position'
   | 'coordinator has a new address';

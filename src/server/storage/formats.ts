@@ -8,6 +8,7 @@ export { readPartitionMetadata } from './base/partition-metadata.ts';
 export { foreignDirectory } from './base/storage-errors.ts';
 export { formerLogKind } from './directories/former-logs.ts';
 export { INCARNATIONS_FILE, newestBrokerEpoch, newIncarnationId } from './directories/incarnations.ts';
+export { partitionsToReplay } from './journal/read-journal.ts';
 export { decodeSnapshot } from './producers/producer-snapshot.ts';
 export { BatchCursor, nextBatchAsync } from './segment/batch-cursor.ts';
 export { OFFSET_ENTRY_BYTES } from './segment/offset-index.ts';

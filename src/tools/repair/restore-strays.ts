@@ -19,6 +19,7 @@ import {
   encodeOffsets,
   HIGH_WATERMARK_FILE,
   hasMirrorMark,
+  partitionsToReplay,
   RECOVERY_POINT_FILE,
   readOffsets,
   renamedDirectoryName,
@@ -92,8 +93,23 @@ export function planStrays(node: StoppedNode, options: RestoreOptions, dependenc
       ? undefined
       : { clusterId, image, position: positionAfter(candidates), hasVoterRecords: metadata?.hasVoterRecords ?? false };
   const steps = planRestorations(logs, { image, nodeId: node.nodeId }, options);
+  rejectPendingReplay(steps, fileSystem);
   const undeleting = steps.filter((step) => step.action !== 'leave' && mayUndelete(step, fileSystem));
   return { metadata, otherMetadata, newMetadata, rebuiltTopics, steps, undeleting };
+}
+
+/** Replay ignores a log that was set aside, so that log would lose the records that are only in the journal. */
+function rejectPendingReplay(steps: readonly StrayStep[], fileSystem: FileSystem): void {
+  const displaced = steps.flatMap((step) => (step.action === 'leave' ? [] : step.displaced));
+  for (const [directory, logs] of Map.groupBy(displaced, (log) => log.directory)) {
+    const pending = partitionsToReplay(directory, fileSystem);
+    const log = logs.find(({ name }) => pending.has(name));
+    if (log === undefined) continue;
+    throw cannotRepair(
+      `${directory}/${log.name} would be set aside, but its latest records may be only in the journal`,
+      'Start the node and stop it cleanly, which replays the journal. Then run this command again.',
+    );
+  }
 }
 
 /**

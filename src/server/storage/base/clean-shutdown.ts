@@ -4,15 +4,22 @@
  */
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
+import { JOURNAL_FILES } from './log-files.ts';
 
 export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';
 export const NO_BROKER_EPOCH = -1;
 const VERSION = 0;
 
-/** Removes the file. Returns what `readCleanShutdown` does. */
+/**
+ * Removes the file. Returns what `readCleanShutdown` does. A journal beside it is outdated, and is deleted first: Kafka or a release
+ * without a journal has used the directory since.
+ */
 export function takeCleanShutdown(directory: string, fileSystem: FileSystem): number | undefined {
   const brokerEpoch = readCleanShutdown(directory, fileSystem);
   if (brokerEpoch === undefined) return undefined;
+  const journal = JOURNAL_FILES.map((name) => `${directory}/${name}`).filter((path) => fileSystem.exists(path));
+  for (const path of journal) fileSystem.remove(path);
+  if (journal.length > 0) fileSystem.syncDirectory(directory);
   fileSystem.remove(`${directory}/${CLEAN_SHUTDOWN_FILE}`);
   fileSystem.syncDirectory(directory);
   return brokerEpoch;

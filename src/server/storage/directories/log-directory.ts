@@ -1,5 +1,5 @@
 /**
- * One directory of `log.dirs`: its lock, identity, checkpoints and logs. A disk error takes this directory and all its
+ * One directory of `log.dirs`: its lock, identity, checkpoints, journal and logs. A disk error takes this directory and all its
  * logs offline, but no other directory. `LogManager` decides which directory a partition uses.
  */
 
@@ -42,10 +42,14 @@ import {
 import { concernsOnePartition } from '../base/storage-errors.ts';
 import { isOutOfDescriptors } from '../files/descriptor-shortage.ts';
 import { DirectoryFiles } from '../files/directory-files.ts';
+import { DirectoryNames } from '../files/directory-names.ts';
 import { DirectoryWriter, type DirectoryWriterDependencies, type WriterThreadMode } from '../files/directory-writer.ts';
 import { DiskReserve } from '../files/disk-reserve.ts';
 import { isFullDisk } from '../files/disk-space.ts';
 import { routeFiles } from '../files/route-files.ts';
+import { Journal } from '../journal/journal.ts';
+import { DEFAULT_JOURNAL_LIMITS, type JournalLimits } from '../journal/journal-files.ts';
+import { replayJournal } from '../journal/replay-journal.ts';
 import { SAVING_ID_PREFIX } from '../log/dropped-tail.ts';
 import type { Log } from '../log/log.ts';
 import type { StorageDependencies } from '../log/log-context.ts';
@@ -119,6 +123,10 @@ export class LogDirectory {
   readonly #running = new Map<string, Promise<boolean>>();
   readonly reserve: DiskReserve;
   readonly writer: DirectoryWriter;
+  readonly names: DirectoryNames;
+  readonly journal: Journal;
+  /** The I/O errors of the logs whose records startup could not restore from the journal, by partition name. */
+  replayFailures: ReadonlyMap<string, unknown> = new Map();
   /** Undefined if there are no file threads. */
   readonly files: DirectoryFiles | undefined;
   /** The names of the copies of dropped tails that a crash has interrupted. */
@@ -133,6 +141,7 @@ export class LogDirectory {
     options: {
       readonly path: string;
       readonly minLogsInBulk?: number;
+      readonly journalLimits?: JournalLimits | undefined;
       readonly writerThread: WriterThreadMode;
       /** The broker has no other log directory. */
       readonly isAlone: boolean;
@@ -176,6 +185,15 @@ export class LogDirectory {
       { ...dependencies, logger: this.#logger },
     );
     this.reserve = new DiskReserve(path, { ...dependencies, logger: this.#logger, writer: this.writer, files });
+    this.names = new DirectoryNames(path, this.#fileSystem);
+    this.journal = new Journal(path, options.journalLimits ?? DEFAULT_JOURNAL_LIMITS, {
+      ...dependencies,
+      fileSystem: this.#fileSystem,
+      logger: this.#logger,
+      space: this.reserve,
+      names: this.names,
+      slots: this.writer.flushSlots,
+    });
   }
 
   get online(): boolean {
@@ -189,6 +207,7 @@ export class LogDirectory {
 
   addLog(log: Log): void {
     this.#logs.set(log.name, log);
+    log.hosting.journal.attach(this.journal);
     const { listeners } = log.hosting;
     listeners.onTruncated = () => {
       const written = this.checkpointRecoveryPoints();
@@ -209,6 +228,7 @@ export class LogDirectory {
 
   removeLog(log: Log): void {
     this.#logs.delete(log.name);
+    log.hosting.journal.detach();
     log.hosting.onChange(undefined);
     this.changedLogs.delete(log);
     this.#hasNewHighWatermarks = true;
@@ -332,6 +352,21 @@ export class LogDirectory {
     return { ...checkpoints, live: live.filter(({ name }) => !this.#foreignFolders.has(name)), deleted, futures };
   }
 
+  /** Call after `readContent`, before anything opens or renames a log. Rejects only if file descriptors run out. */
+  async replayJournal(): Promise<void> {
+    try {
+      this.replayFailures = await replayJournal(this.path, {
+        fileSystem: this.#fileSystem,
+        logger: this.#logger,
+        volume: this.#volume!,
+        minSegmentsInBulk: this.#minLogsInBulk,
+      });
+    } catch (error) {
+      if (isOutOfDescriptors(error)) throw error;
+      this.fail(error, 'replay the journal');
+    }
+  }
+
   /**
    * Renames another program's folder if a new partition has its name. That matters even if the log will be in another directory, because
    * the next startup would take the folder for a second log. Throws the I/O error.
@@ -427,10 +462,10 @@ export class LogDirectory {
     return this.#written.get(file)?.content?.includes(`\n${topic} ${partition} `);
   }
 
-  /** Whether the checkpoint on disk may have a high watermark for the name of `log`. */
-  mayHaveHighWatermarkOf(log: Log): boolean {
-    if (this.#written.has(HIGH_WATERMARK_FILE)) return this.#isListed(HIGH_WATERMARK_FILE, log) !== false;
-    return this.#offsetsAtStart.get(HIGH_WATERMARK_FILE)?.has(log.name) === true;
+  /** Whether this checkpoint on disk may have an entry for the name of `log`. */
+  mayList(file: string, log: Log): boolean {
+    if (this.#written.has(file)) return this.#isListed(file, log) !== false;
+    return this.#offsetsAtStart.get(file)?.has(log.name) === true;
   }
 
   #writeNow(file: string, offsetOf: (log: Log) => Offset | undefined): void {
@@ -590,6 +625,7 @@ export class LogDirectory {
       remedy: ownerRemedy(error, this.path),
     });
     for (const log of this.logs.values()) log.hosting.health.fail(error, 'use the log directory');
+    void this.journal.files.stop();
     this.writer.stop();
     this.#onFailure(this, error);
   }
@@ -640,6 +676,7 @@ export class LogDirectory {
   release(): void {
     this.#volume?.close();
     this.#volume = undefined;
+    void this.journal.files.stop();
     this.writer.stop();
     // A hung write can still reach the disk, so keep the directory locked until it returns.
     const unlock = (): void => {

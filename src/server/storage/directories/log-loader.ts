@@ -87,6 +87,7 @@ export class LogLoader {
       const stored = storedOffsetsOf(name, content);
       const config = configOf(partition.topic, stored.startOffset !== undefined);
       try {
+        if (directory.replayFailures.has(name)) throw directory.replayFailures.get(name);
         const options = { config, cleanShutdown, highWatermark: highWatermarks.get(name) };
         const log = await this.#openLog(directory, { ...partition, ...stored }, options);
         this.#rejectDuplicate(directory, name);
@@ -170,7 +171,7 @@ export class LogLoader {
   #failLoad(directory: LogDirectory, { topic, partition }: TopicPartition, error: unknown): void {
     const name = partitionName(topic, partition);
     const isUnidentified = error instanceof SluiceError && error.code === 'CORRUPT_PARTITION_METADATA';
-    if (!isUnidentified && !this.#host.failsAlone(directory, error)) {
+    if (!isUnidentified && !directory.replayFailures.has(name) && !this.#host.failsAlone(directory, error)) {
       directory.fail(error, `load ${directory.path}/${name}`);
       return;
     }

@@ -8,6 +8,7 @@ import type { LogConfig } from '../base/log-config.ts';
 import type { CleaningEngine } from '../cleaner/cleaning-engine.ts';
 import type { CleanerSettings } from '../cleaner/log-cleaner.ts';
 import type { WriterThreadMode } from '../files/directory-writer.ts';
+import type { JournalLimits } from '../journal/journal-files.ts';
 import type { Log } from '../log/log.ts';
 import type { StorageDependencies } from '../log/log-context.ts';
 import type { MovingLog } from './log-moves.ts';
@@ -70,6 +71,7 @@ export interface LogManagerOptions extends TaskTimes {
   readonly minLogsInBulk?: number;
   /** Default `auto`. */
   readonly writerThread?: WriterThreadMode;
+  readonly journalLimits?: JournalLimits | undefined;
   readonly maxOpenFiles?: number;
   readonly maxIndexBytes?: number;
 }

@@ -18,7 +18,7 @@ import { memoryLimits } from '../../system/process/memory-limits.ts';
 import { openFileLimit } from '../../system/process/process-limits.ts';
 import { type LastRegistration, NO_BROKER_EPOCH } from '../base/clean-shutdown.ts';
 import type { LogConfig } from '../base/log-config.ts';
-import { isNameShortened, renamedDirectoryName } from '../base/log-files.ts';
+import { HIGH_WATERMARK_FILE, isNameShortened, renamedDirectoryName, START_OFFSET_FILE } from '../base/log-files.ts';
 import { directoryConflict, setMark } from '../base/meta-properties.ts';
 import { noLogDirectory, sameNameOnDisk, storageFailed, tooManyOpenFiles } from '../base/storage-errors.ts';
 import { InlineEngine } from '../cleaner/cleaning-engine.ts';
@@ -96,6 +96,7 @@ export class LogManager {
           {
             path,
             minLogsInBulk: options.minLogsInBulk,
+            journalLimits: options.journalLimits,
             writerThread: options.writerThread ?? 'auto',
             isAlone: options.directories.length === 1,
             onFailure: (directory, error) => {
@@ -273,6 +274,7 @@ export class LogManager {
     let movesToRestart: readonly InterruptedMove[] = [];
     try {
       const read = this.#readContents();
+      await this.#replayJournals(read);
       const allOnline = this.#directories.every((directory) => directory.online);
       const settled = settleInterruptedMoves(
         read,
@@ -384,6 +386,16 @@ export class LogManager {
       if (!directory.online) directory.contentUnknown = true;
     }
     return contents;
+  }
+
+  /** Removes the directories from `contents` whose journal cannot be read. */
+  async #replayJournals(contents: Map<LogDirectory, DirectoryContent>): Promise<void> {
+    await inParallel([...contents.keys()], { limit: contents.size }, async (directory) => {
+      await directory.replayJournal();
+      if (directory.online) return;
+      directory.contentUnknown = true;
+      contents.delete(directory);
+    });
   }
 
   #load(directory: LogDirectory, content: DirectoryContent): Promise<void> {
@@ -502,6 +514,7 @@ export class LogManager {
       ...this.#shared,
       diskSpace: directory?.reserve,
       writer: directory?.writer,
+      parentNames: directory?.names,
       waitingTails: this.#waitingTails,
     };
   }
@@ -595,7 +608,8 @@ export class LogManager {
       // After a crash, the checkpoint entry of an earlier log with this name would mark uncommitted records as
       // committed.
       for (const each of this.#directories)
-        if (each.loaded && each.mayHaveHighWatermarkOf(log)) void this.#checkpointHighWatermarks(each);
+        if (each.loaded && each.mayList(HIGH_WATERMARK_FILE, log)) void this.#checkpointHighWatermarks(each);
+      if (directory.mayList(START_OFFSET_FILE, log)) log.hosting.replaceEarlierStart();
       return log;
     } catch (error) {
       if (directory.survives(error)) this.#noteOffline(name, error);
@@ -687,7 +701,7 @@ export class LogManager {
     const path = unsaved?.path ?? this.#renamedPath(directory, log, kind, id);
     const from = log.directory;
     try {
-      if (kind === 'stray') log.hosting.settleCompaction();
+      if (kind === 'stray') log.hosting.prepareSetAside();
       if (kind === 'stray') directory.storeStartOffsetIn(log);
     } catch (error) {
       directory.notePartitionError(error, `prepare ${name} to be set aside`);
@@ -842,6 +856,7 @@ export class LogManager {
 
   async #closeDirectory(directory: LogDirectory, brokerEpoch: number): Promise<void> {
     for (const log of directory.logs.values()) log.writes.start();
+    await directory.journal.files.stop();
     await directory.writer.drain();
     const logs = [...directory.logs.values()];
     if (!directory.online || !directory.loaded) {
@@ -864,6 +879,7 @@ export class LogManager {
         });
       }
     });
+    if (directory.online && !(await directory.journal.files.deleteUnneeded())) clean = false;
     await directory.checkpointAborts();
     await directory.checkpointRecoveryPoints();
     await directory.checkpointStartOffsets();

@@ -5,9 +5,10 @@
 import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
 import type { FileCall, FileThreads } from '../../system/file-threads/file-call.ts';
 import type { ChangeQueue } from './change-queue.ts';
+import { MAX_FLUSHES } from './flush-slots.ts';
 
-/** Threads for each kind of work, so that slow syncs of segments do not delay reads. */
-const MAX_THREADS = { sync: 4, read: 3, removal: 1, space: 1, copy: 1 } as const;
+/** Threads for each kind of work, so that slow syncs of segments do not delay reads. `FlushSlots` leaves one sync for the journal. */
+const MAX_THREADS = { sync: MAX_FLUSHES + 1, read: 3, removal: 1, space: 1, copy: 1 } as const;
 export type WorkClass = keyof typeof MAX_THREADS;
 
 export class BackgroundCalls {

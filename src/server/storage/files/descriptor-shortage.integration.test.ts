@@ -116,7 +116,7 @@ for (const [name, truncate, endOffset] of [
         if (state.isShort) assert.equal(append(), false);
       });
       assert.deepEqual([log.failure, log.endOffset], [undefined, endOffset]);
-      await repeat(async () => Log.partsOf(log).durability.pendingFlushes());
+      await repeat(async () => log.flushes.pending());
       calls = state.calls;
       state.firstFailure = -1;
       assert.ok(append());

@@ -79,7 +79,7 @@ const PROBE: QueuedJob = { begin: () => ({ kind: 'probe' }), finish: () => undef
 
 export class DirectoryWriter {
   readonly backlog = new WriteBacklog();
-  readonly #flushSlots = new FlushSlots();
+  readonly flushSlots = new FlushSlots();
   readonly #options: DirectoryWriterOptions;
   readonly #clock: Clock;
   readonly #ioBatch: IoBatch;
@@ -130,11 +130,6 @@ export class DirectoryWriter {
   /** Whether the logs write in the thread. */
   get isActive(): boolean {
     return this.#isActive;
-  }
-
-  /** Undefined while the directory has its own threads, which keep its fsyncs off the thread pool. */
-  get flushSlots(): FlushSlots | undefined {
-    return this.#isActive ? undefined : this.#flushSlots;
   }
 
   get canStartThread(): boolean {

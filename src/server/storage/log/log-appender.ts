@@ -20,7 +20,10 @@ import type { LogParts } from './log-parts.ts';
 import type { LogProducers } from './log-producers.ts';
 import type { WriteTime } from './log-writes.ts';
 
-type Parts = Pick<LogParts, 'config' | 'durability' | 'gaps' | 'health' | 'ioBatch' | 'logger' | 'offsets' | 'writes'>;
+type Parts = Pick<
+  LogParts,
+  'commits' | 'config' | 'durability' | 'gaps' | 'health' | 'ioBatch' | 'logger' | 'offsets' | 'writes'
+>;
 
 export interface FollowerAppendOptions {
   /** Batches of later epochs are ignored: they come from a fetch that was sent before this replica's role changed. */
@@ -78,7 +81,7 @@ export class LogAppender {
     const maxTimestamp = appendTimeMs === batch.NO_TIMESTAMP ? valid.maxTimestamp : appendTimeMs;
     const rejected = writes.add(bytes, lastOffset, maxTimestamp, time);
     if (rejected !== undefined) this.#producers.expectRetry(bytes);
-    return this.#appended(rejected, firstOffset, lastOffset, appendTimeMs, options.origin === 'client');
+    return this.#appended(rejected, firstOffset, lastOffset, appendTimeMs);
   }
 
   /**
@@ -139,7 +142,7 @@ export class LogAppender {
     const rejected = writes.add(bytes, lastOffset, maxTimestamp, time);
     const outcome = this.#appended(rejected, firstOffset, lastOffset, batch.NO_TIMESTAMP);
     if (!outcome.ok || outcome.durable !== undefined || !writes.isPending) return outcome;
-    return { ...outcome, durable: this.#log.durability.afterWrites() };
+    return { ...outcome, durable: this.#log.commits.afterWrites() };
   }
 
   #nothingAppended(): AppendOutcome {
@@ -160,10 +163,9 @@ export class LogAppender {
     firstOffset: Offset,
     lastOffset: Offset,
     appendTimeMs: Timestamp,
-    isFromProducer = false,
   ): AppendOutcome {
-    const { durability, offsets, writes, config } = this.#log;
-    const durable = rejected === undefined ? durability.flushIfDue(config.flushMessages, isFromProducer) : undefined;
+    const { commits, offsets, writes, config } = this.#log;
+    const durable = rejected === undefined ? commits.commitIfDue(config.flushMessages) : undefined;
     writes.report();
     const startOffset = offsets.start;
     return rejected ?? { ok: true, firstOffset, lastOffset, appendTimeMs, startOffset, duplicate: false, durable };

@@ -40,7 +40,8 @@ export class LogCheckpoints {
     this.#isStartDirty = true;
   }
 
-  truncated(): void {
+  /** The log was truncated, or an earlier log of the same name may have left its entry. */
+  startTooHigh(): void {
     this.#isStartDirty = true;
     this.#isStartTooHigh = true;
   }
@@ -48,6 +49,11 @@ export class LogCheckpoints {
   /** Recovery found that the log ends below the checkpointed recovery point. */
   recoveryPointTooHigh(): void {
     this.#isRecoveryPointTooHigh = true;
+  }
+
+  /** Whether crash recovery might drop records that are appended now. */
+  get isStartTooHigh(): boolean {
+    return this.#isStartTooHigh && this.listeners.writeStartOffset !== undefined;
   }
 
   get isRecoveryPointTooHigh(): boolean {

@@ -9,7 +9,7 @@ import { firstUnstableOffset, type LogParts } from './log-parts.ts';
 import type { LogReader } from './log-reader.ts';
 import type { LogTrimmer } from './log-trimmer.ts';
 
-type Parts = Pick<LogParts, 'durability' | 'gaps' | 'health' | 'segments' | 'writes'> &
+type Parts = Pick<LogParts, 'durability' | 'gaps' | 'health' | 'journal' | 'segments' | 'writes'> &
   Pick<
     LogParts,
     | 'checkpoints'
@@ -179,9 +179,11 @@ export class LogCompaction {
    * below `upTo`, so a power loss must not be able to add any.
    */
   async prepare(upTo: Offset, markedTo: Offset): Promise<void> {
-    const { offsets, durability, gaps, checkpoints } = this.#log;
+    const { offsets, durability, gaps, checkpoints, journal } = this.#log;
     this.checkStopped();
     offsets.mark.raiseTo(Math.max(upTo, markedTo));
+    // Replay would write entries into the compacted segments. The flush completes their cancellation.
+    journal.cancel();
     // The log reports a failed flush itself.
     await durability.flush().catch(() => Promise.reject(new Stopped()));
     // That flush may outlive the other replicas' copies. After a crash, a truncation must know that these records were committed.

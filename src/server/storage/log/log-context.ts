@@ -8,6 +8,7 @@ import type { IoBatch } from '../../../common/base/scheduling/io-batch.ts';
 import type { TopicPartition } from '../../../common/base/units.ts';
 import type { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { LogConfig } from '../base/log-config.ts';
+import type { DirectoryNames } from '../files/directory-names.ts';
 import type { DirectoryWriter } from '../files/directory-writer.ts';
 import type { DiskSpace } from '../files/disk-space.ts';
 import type { MissedBatches } from '../producers/missed-batches.ts';
@@ -44,11 +45,15 @@ export interface LogDependencies extends StorageDependencies {
   readonly diskSpace?: DiskSpace;
   /** The writer of the log's directory. If undefined, all writes run on the event loop. */
   readonly writer?: DirectoryWriter;
+  /** The names in the log directory. The log creates its own if undefined. */
+  readonly parentNames?: DirectoryNames;
   /** Shared by all logs of a broker, which take turns to save their dropped tails. */
   readonly waitingTails?: WaitingTails;
 }
 
-export interface LogContext extends Omit<LogDependencies, 'files' | 'indexes' | 'tailMemory'>, TopicPartition {
+export interface LogContext
+  extends Omit<LogDependencies, 'files' | 'indexes' | 'tailMemory' | 'parentNames'>,
+    TopicPartition {
   /** `topic-partition` */
   readonly name: string;
   /** A config change replaces it, so read it at each use. */

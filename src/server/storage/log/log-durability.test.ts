@@ -8,6 +8,7 @@ import {
   BATCH_BYTES,
   baseOffsets,
   coordinate,
+  durableEnd,
   filledLog,
   logFixture,
   pathOf,
@@ -43,9 +44,12 @@ describe('a flush', () => {
     for (const [change, files] of [
       [() => undefined, ['partition.metadata', 't-0', '/']],
       [() => coordinate(log), ['0.log', 'leader-epoch-checkpoint.async.tmp', 't-0']],
-      [() => abort(0), ['0.txnindex', '0.log', 't-0']],
-      [() => abort(1), ['0.txnindex', '0.log']],
-      [() => coordinate(log) && log.maintenance.roll(), ['0.index', '0.timeindex', '0.log', '6.snapshot', 't-0']],
+      [() => abort(0), ['0.log', 't-0', '0.txnindex', 't-0']],
+      [() => abort(1), ['0.log', '0.txnindex']],
+      [
+        () => coordinate(log) && log.maintenance.roll(),
+        ['0.log', 't-0', '0.index', '0.timeindex', '6.snapshot', 't-0'],
+      ],
       [() => log.setTopicId(TOPIC_ID), ['partition.metadata', 't-0']],
       [() => log.marks.add('queue'), ['t-0']],
       [() => log.marks.add('queue'), []],
@@ -80,11 +84,7 @@ describe('a flush', () => {
   test('reports its progress to the background flush', async () => {
     const { log, disk, clock, run } = filledLog(2);
     const { durability } = Log.partsOf(log);
-    const progress = () => [
-      durability.unflushedBytes / BATCH_BYTES,
-      durability.lastFlushMs,
-      !!durability.pendingFlushes(),
-    ];
+    const progress = () => [durability.unflushedBytes / BATCH_BYTES, durability.lastFlushMs, !!durability.pending];
     assert.deepEqual(progress(), [2, 0, false]);
     disk.syncDelay = (path) => (path.endsWith('.log') ? new Promise((resolve) => clock.after(5, resolve)) : undefined);
     assert.equal(log.flush(), log.flush());
@@ -99,20 +99,55 @@ describe('a flush', () => {
     assert.deepEqual(progress(), [1, 5, false]);
   });
 
-  test('required by flush.messages blocks the commit, and is retried once a second', async () => {
-    const { log, faults, run, messages } = logFixture({ flushMessages: 2 });
+  test('required by flush.messages blocks the commit', async () => {
+    const { log, run } = logFixture({ flushMessages: 2 });
     const onFlushed = mock.fn();
     Object.assign(log.writes.listener, { onFlushed });
     assert.deepEqual([coordinate(log).durable, log.committableOffset], [undefined, 1]);
-    faults.set('create leader-epoch-checkpoint.async.tmp', 'ENOSPC');
     const [second, third] = [1, 2, 3].map(() => coordinate(log).durable);
+    assert.deepEqual([third, log.committableOffset], [undefined, 0]);
+    await run();
+    assert.deepEqual([await stateOf(second), log.committableOffset, onFlushed.mock.callCount()], ['resolved', 4, 2]);
+  });
+
+  test('is retried a second after the write of a later batch has failed it', async () => {
+    const { log, faults, run } = logFixture({ flushMessages: 2 }, 'always');
+    produce(log);
+    await run(10);
+    faults.set('write 0.log', 'ENOSPC');
+    const { durable } = produce(log);
+    await run(10);
+    assert.deepEqual([await stateOf(durable), durableEnd(log)], ['rejected', 0]);
     await run(1000);
-    await assert.rejects(second, { ...STORAGE_FAILED, retriable: true });
-    assert.deepEqual([third, log.committableOffset, messages.length], [undefined, 0, 2]);
-    assert.match(messages[0].error, /ENOSPC/);
+    assert.deepEqual([durableEnd(log), log.committableOffset], [1, 1]);
+  });
+
+  test('required by flush.messages leaves out the leader epochs, for which the recovery point still waits', async () => {
+    const fixture = logFixture({ flushMessages: 1 });
+    const { log, faults, finish } = fixture;
+    faults.set('create leader-epoch-checkpoint.async.tmp', 'ENOSPC');
+    assert.deepEqual(await flushedFiles(fixture, () => produce(log).durable), [
+      '0.log',
+      'partition.metadata',
+      't-0',
+      '/',
+    ]);
+    assert.deepEqual(await flushedFiles(fixture, () => produce(log, undefined, 1).durable), ['0.log']);
+    await assert.rejects(finish(log.flush()), { ...STORAGE_FAILED, retriable: true });
+    assert.deepEqual([log.committableOffset, log.recoveryPoint], [2, 0]);
     faults.clear();
-    await run(1000);
-    assert.deepEqual([log.committableOffset, onFlushed.mock.callCount()], [4, 1]);
+    await finish(log.flush());
+    assert.equal(log.recoveryPoint, 2);
+  });
+
+  test('required by flush.messages does not wait for a running flush to write the leader epochs', async (context) => {
+    const { log, fileSystem, run } = filledLog(1, { flushMessages: 1 });
+    context.mock.method(fileSystem, 'replaceFileAsync', () => new Promise(() => undefined));
+    const flushed = log.flush();
+    await run();
+    const { durable } = produce(log);
+    await run();
+    assert.deepEqual([await stateOf(flushed), await stateOf(durable)], ['pending', 'resolved']);
   });
 
   test('is awaited only by the duplicates and follower appends that depend on it', async () => {
@@ -122,7 +157,7 @@ describe('a flush', () => {
     await run(10);
     assert.deepEqual([0, 1, 2].map(send), [false, false, false]);
     const [first, , last] = [3, 4, 5].map((offset) =>
-      replicate(log, data({ offset })).durable.then(() => log.recoveryPoint),
+      replicate(log, data({ offset })).durable.then(() => durableEnd(log)),
     );
     await run(10);
     assert.deepEqual([await first, await last], [3, 6]);
@@ -258,7 +293,7 @@ describe('a truncation', () => {
     await finish(log.afterTruncationSync());
     produce(log, undefined, 2);
     log.writes.writeNow();
-    Log.partsOf(log).durability.syncActiveSegment();
+    Log.partsOf(log).segments.active.file.use().syncNow();
     disk.losePower();
     const { directory, topic, partition, config } = log;
     const options = { directory, topic, partition, config, recoveryPoint: 3 };
@@ -314,7 +349,7 @@ for (const [name, config, act] of [
 }
 
 describe('a producer snapshot from which recovery resumes', () => {
-  const flush = (log: Log) => Log.partsOf(log).durability.flushWithSnapshot();
+  const flush = (log: Log) => Log.partsOf(log).durability.flush({ withSnapshot: true });
   const toRescan = (log: Log) => Log.partsOf(log).durability.resumeSnapshots.bytesToRescan / BATCH_BYTES;
 
   test("is written by a flush that fsyncs the indexes, and replaces older snapshots except the previous one and the one at the segment's base offset", async () => {
@@ -429,9 +464,10 @@ describe('closing and opening', () => {
 });
 
 test('neither a flush retry nor a delayed deletion keeps the process alive or outlives the log', async (context) => {
-  const { log, clock, faults, run, takeIo } = filledLog(5, { flushMessages: 5 });
+  const { log, clock, faults, run, takeIo } = filledLog(5, { flushMessages: 6 });
   const after = context.mock.method(clock, 'after');
-  faults.set('create leader-epoch-checkpoint.async.tmp', 'ENOSPC');
+  faults.set('write 4.log', 'ENOSPC');
+  produce(log);
   log.maintenance.applyRetention(Infinity, 4);
   await run();
   assert.deepEqual(
@@ -509,49 +545,34 @@ test('a flush that starts during another one waits for it, even if it has nothin
   assert.throws(() => log.maintenance.roll(), { code: 'EIO' }, 'a roll does not rely on the running fsync either');
 });
 
-test('eight logs of a directory fsync at a time, and the appends to a waiting log share its flush', async () => {
+test('three logs of a directory fsync at a time, and the appends to a waiting log share its fsync', async () => {
   const { disk, clock, run, dependencies, takeIo } = logFixture();
-  const logs = Array.from({ length: 9 }, (_, index) => newLog(`/u-${index}`, { flushMessages: 1 }, dependencies));
+  const logs = Array.from({ length: 4 }, (_, index) => newLog(`/u-${index}`, { flushMessages: 1 }, dependencies));
   for (const log of logs) appendEach(log, ['a']);
   await run();
   disk.syncDelay = () => new Promise((resolve) => clock.after(10, resolve));
   takeIo();
   for (const log of logs) appendEach(log, ['b']);
   await run(5);
-  appendEach(logs[8]!, ['c']);
+  appendEach(logs[3]!, ['c']);
   await run(14);
-  assert.deepEqual([takeIo('sync').length, logs[8]!.recoveryPoint], [8, 1]);
+  assert.deepEqual([takeIo('sync').length, durableEnd(logs[3]!)], [3, 1]);
   await run(100);
-  assert.deepEqual([takeIo('sync').length, logs[8]!.recoveryPoint], [1, 3]);
+  assert.deepEqual([takeIo('sync').length, durableEnd(logs[3]!)], [1, 3]);
 });
 
-describe("the broker's own record after the acknowledgment of a producer", () => {
-  /** Returns how long the fsync of the broker's record takes, and that of the producer's next one if it sends one. */
-  async function latencies({ fsyncMs, pauseMs = 0, sendsAgain = true }) {
-    const { log, disk, clock, run } = logFixture({ flushMessages: 1 });
-    disk.syncDelay = (path) =>
-      path.endsWith('.log') ? new Promise((resolve) => clock.after(fsyncMs, resolve)) : undefined;
-    produce(log);
-    await run(fsyncMs + pauseMs);
-    produce(log);
-    await run(fsyncMs);
-    const startedMs = clock.monotonicMs();
-    const timed = (outcome) => outcome.durable.then(() => clock.monotonicMs() - startedMs);
-    const results = [timed(coordinate(log))];
-    await run();
-    if (sendsAgain) results.push(timed(produce(log)));
-    await run(100);
-    return Promise.all(results);
-  }
-
-  for (const [name, options, expected] of [
-    ["shares the fsync of the producer's next record", { fsyncMs: 10 }, [10, 10]],
-    ['waits a quarter of an fsync for that record', { fsyncMs: 8, sendsAgain: false }, [10]],
-    ['does not wait for a producer that pauses', { fsyncMs: 10, pauseMs: 3, sendsAgain: false }, [10]],
-    ['does not wait on a fast disk', { fsyncMs: 0.5, sendsAgain: false }, [0.5]],
-  ]) {
-    test(name, async () => assert.deepEqual(await latencies(options), expected));
-  }
+test('the fsyncs of a wide topic do not hold up those of another topic', async () => {
+  const { disk, clock, run, dependencies, log: model } = logFixture({ flushMessages: 1 });
+  const create = (topic, partition) =>
+    createLog({ directory: `/${topic}-${partition}`, topic, partition, config: model.config }, dependencies);
+  const wide = Array.from({ length: 100 }, (_, partition) => create('wide', partition));
+  const offsets = create('offsets', 0);
+  disk.syncDelay = () => new Promise((resolve) => clock.after(10, resolve));
+  for (const log of wide) produce(log);
+  await run(1);
+  const done = coordinate(offsets).durable.then(() => wide.filter((log) => durableEnd(log) > 0).length);
+  await run(1000);
+  assert.ok((await done) <= 6, `${await done} partitions came first`);
 });
 
 test('a log can begin at any offset without a topic id, and flush.messages=0 requires no flush', async () => {

@@ -10,6 +10,7 @@ import { openLog } from '../recovery/open-log.ts';
 import { withSchedulers } from '../schedulers.ts';
 import { appendEach, buildRecords, newLog, readAll, testDependencies, withDirectory } from './log.test-support.ts';
 import { Log } from './log.ts';
+import { durableEnd } from './log-fixture.test-support.ts';
 
 async function withFailingLog(
   config: Partial<LogConfig>,
@@ -217,7 +218,7 @@ test('concurrent appends share one fsync', async () => {
       waits.push(outcome.durable);
     }
     await Promise.all(waits);
-    assert.equal(log.recoveryPoint, 50);
+    assert.equal(durableEnd(log), 50);
     assert.equal(disk.operations.filter((operation) => /^sync .*\.log$/.test(operation)).length, 1);
   });
 });
@@ -234,17 +235,17 @@ test('a duplicate batch is acknowledged no earlier than the original', async () 
     assert.ok(first.ok && again.ok && again.duplicate);
     assert.ok(again.durable !== undefined, 'the first is not durable yet');
     await again.durable;
-    assert.equal(log.recoveryPoint, 1);
+    assert.equal(durableEnd(log), 1);
     const late = send();
     assert.equal(late.ok && late.durable, undefined);
   });
 });
 
 test('the recovery point stays below batches that were appended during the fsync', async () => {
-  await withFailingLog({}, async ({ log }) => {
+  await withFailingLog({}, async ({ log, disk }) => {
     appendEach(log, ['a']);
     const first = log.flush();
-    await new Promise((resolve) => setImmediate(resolve));
+    while (!disk.operations.some((operation) => operation.startsWith('sync'))) await new Promise(setImmediate);
     appendEach(log, ['b']);
     await first;
     assert.equal(log.recoveryPoint, 1);

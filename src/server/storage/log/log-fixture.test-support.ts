@@ -115,7 +115,7 @@ export function replicate(log: Log, ...batches: Buffer[]): AppendOutcome {
 
 /** The controls that replica moves, the background flush and the cleaner use, which `Log` does not expose. */
 export function writeControls(log: Log) {
-  const { writes, durability } = Log.partsOf(log);
+  const { writes, durability, commits } = Log.partsOf(log);
   return {
     blockUntil: (end: Promise<unknown>) => writes.blockUntil(end),
     useThreadDuring: (flush: Promise<unknown>) => writes.useThreadDuring(flush),
@@ -124,12 +124,17 @@ export function writeControls(log: Log) {
     takeOver(other: Log): void {
       writes.takeOver(Log.partsOf(other).writes);
       durability.takeOver(Log.partsOf(other).durability);
+      commits.takeOver(Log.partsOf(other).commits);
     },
   };
 }
 
 export function errorOf(outcome: { ok: true } | { ok: false; errorCode: ErrorCode }): ErrorCode {
   return outcome.ok ? ErrorCode.NONE : outcome.errorCode;
+}
+
+export function durableEnd(log: Log): number {
+  return Log.partsOf(log).offsets.durableEnd;
 }
 
 export function baseOffsets(log: Log): number[] {

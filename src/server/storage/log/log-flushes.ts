@@ -1,7 +1,7 @@
 import { isTransient } from '../base/storage-errors.ts';
 import type { LogParts } from './log-parts.ts';
 
-type Parts = Pick<LogParts, 'durability' | 'health' | 'segments'> &
+type Parts = Pick<LogParts, 'commits' | 'durability' | 'health' | 'segments'> &
   Pick<LogParts, 'epochs' | 'offsets' | 'partitionDirectory' | 'producers' | 'snapshots'>;
 
 /** What the background flush and the sync of a whole volume may do to a log. */
@@ -32,12 +32,13 @@ export class LogFlushes {
   start({ withSnapshot }: { readonly withSnapshot: boolean }): Promise<void> | undefined {
     const { durability, health } = this.#log;
     if (!health.isUsable) return undefined;
-    return (withSnapshot ? durability.flushWithSnapshot() : durability.flush()).catch(() => undefined);
+    return durability.flush({ withSnapshot }).catch(() => undefined);
   }
 
-  /** Resolves when all flushes requested so far have ended. Undefined if none is pending. */
-  pending(): Promise<void> | undefined {
-    return this.#log.durability.pendingFlushes();
+  /** Resolves when all flushes and commits requested so far have ended. Undefined if none is pending. */
+  pending(): Promise<unknown> | undefined {
+    const { commits, durability } = this.#log;
+    return (commits.pending ?? durability.pending) && Promise.all([commits.pending, durability.pending]);
   }
 
   /** Whether a flush of the log has work to do. */

@@ -2,7 +2,7 @@ import type { Offset } from '../../../common/base/units.ts';
 import type { LogParts } from './log-parts.ts';
 import type { TierStart } from './log-trimmer.ts';
 
-type Parts = Pick<LogParts, 'backfills' | 'durability' | 'health' | 'roller' | 'segments' | 'writes'> &
+type Parts = Pick<LogParts, 'backfills' | 'commits' | 'durability' | 'health' | 'roller' | 'segments' | 'writes'> &
   Pick<
     LogParts,
     | 'clock'
@@ -72,6 +72,7 @@ export class LogHandover {
     to.missedBatches.takeOver(from.missedBatches);
     to.writes.takeOver(from.writes);
     to.durability.takeOver(from.durability);
+    to.commits.takeOver(from.commits);
     to.offsets.heldTailFrom = from.offsets.heldTailFrom;
     to.waitingTails?.move(from, to);
     if (from.offsets.replicatedTo !== undefined) {

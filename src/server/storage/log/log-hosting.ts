@@ -1,11 +1,13 @@
 import type { Offset } from '../../../common/base/units.ts';
 import type { LogListeners } from './log-checkpoints.ts';
 import type { LogHealth } from './log-health.ts';
+import type { LogJournal } from './log-journal.ts';
 import type { LogParts } from './log-parts.ts';
 import type { LogTrimmer } from './log-trimmer.ts';
+import { syncNow } from './sync-now.ts';
 
-type Parts = Pick<LogParts, 'health' | 'segments'> &
-  Pick<LogParts, 'checkpoints' | 'config' | 'epochs' | 'offsets' | 'partitionDirectory' | 'producers'>;
+type Parts = Pick<LogParts, 'health' | 'journal' | 'segments'> &
+  Pick<LogParts, 'checkpoints' | 'config' | 'epochs' | 'fileSystem' | 'offsets' | 'partitionDirectory' | 'producers'>;
 
 /** A log with more producers or segments would delay its first request if it had to be loaded again. */
 const MAX_RELOADED = 1000;
@@ -14,12 +16,14 @@ const MAX_RELOADED = 1000;
 export class LogHosting {
   readonly listeners: LogListeners;
   readonly health: Pick<LogHealth, 'fail' | 'isOnline'>;
+  readonly journal: Pick<LogJournal, 'attach' | 'detach'>;
   readonly #log: Parts;
   readonly #trimmer: LogTrimmer;
 
   constructor(log: Parts, trimmer: LogTrimmer) {
     this.listeners = log.checkpoints.listeners;
     this.health = log.health;
+    this.journal = log.journal;
     this.#log = log;
     this.#trimmer = trimmer;
   }
@@ -58,8 +62,17 @@ export class LogHosting {
   }
 
   /** Leaves all records in `.log` files, where an operator looks for them. Throws the I/O error. */
-  settleCompaction(): void {
+  prepareSetAside(): void {
+    const { journal, health } = this.#log;
     this.#trimmer.settleSwap?.();
+    journal.cancel();
+    if (journal.cancelledToken !== undefined && health.isUsable)
+      syncNow(this.#log, [], { doing: 'make the log durable', withNames: true });
+  }
+
+  /** For a new log: nothing is acknowledged until the start offset of an earlier log of this name has left the checkpoint. */
+  replaceEarlierStart(): void {
+    this.#log.checkpoints.startTooHigh();
   }
 
   noteRenamed(path: string): void {

@@ -5,7 +5,7 @@ import type { CompactionMark } from './compaction-mark.ts';
 /**
  * Owns the offsets of a log and their order:
  *
- *     start <= local start <= end        start <= high watermark <= end        recovery point <= end
+ *     start <= local start <= end        start <= high watermark <= end        recovery point <= durable end <= end
  *
  * Records leave a log in three ways, which this class checks and `LogTrimmer` carries out:
  * - Retention deletes only below the high watermark, and local retention only below `tieredTo`.
@@ -21,6 +21,7 @@ export class LogOffsets {
   #localStart: Offset = 0;
   #end: Offset = 0;
   #recoveryPoint: Offset = 0;
+  #durableEnd: Offset = 0;
   #replicatedTo: Offset | undefined;
   #truncations = 0;
   /** The start of a tail that is waiting to be saved. Compaction stops, and retention deletes only below it. A truncation clears it. */
@@ -54,9 +55,14 @@ export class LogOffsets {
     return this.#end;
   }
 
-  /** Everything below this offset is durable. */
+  /** The batches below this offset are in flushed segments, and the files that describe them are durable too. */
   get recoveryPoint(): Offset {
     return this.#recoveryPoint;
+  }
+
+  /** The batches below this offset survive a power failure, in their segment or in the journal. */
+  get durableEnd(): Offset {
+    return Math.max(this.#durableEnd, this.#recoveryPoint);
   }
 
   /**
@@ -113,6 +119,10 @@ export class LogOffsets {
     this.onChange?.();
   }
 
+  durableTo(offset: Offset): void {
+    this.#durableEnd = Math.max(this.#durableEnd, offset);
+  }
+
   flushedTo(offset: Offset): void {
     this.#recoveryPoint = Math.max(this.#recoveryPoint, offset);
   }
@@ -138,7 +148,7 @@ export class LogOffsets {
   #assertOrder(): void {
     assert(this.#start <= this.#localStart && this.#localStart <= this.#end, 'start <= local start <= end');
     assert(this.#start <= this.highWatermark && this.highWatermark <= this.#end, 'start <= high watermark <= end');
-    assert(this.#recoveryPoint <= this.#end, 'recovery point <= end');
+    assert(this.durableEnd <= this.#end, 'recovery point <= durable end <= end');
   }
 
   /** Retention or DeleteRecords removed the records below `offset`. */
@@ -174,6 +184,7 @@ export class LogOffsets {
     this.#localStart = Math.min(this.#localStart, end);
     this.#end = end;
     this.#recoveryPoint = Math.min(this.#recoveryPoint, end);
+    this.#durableEnd = Math.min(this.#durableEnd, end);
     this.#boundHighWatermark();
     this.onTrim?.();
   }

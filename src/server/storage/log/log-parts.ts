@@ -14,11 +14,13 @@ import { TailMemory } from '../segment/tail-memory.ts';
 import { Backfills } from './backfills.ts';
 import { CompactionMark } from './compaction-mark.ts';
 import { ConfigMarks } from './config-marks.ts';
+import { GroupCommit } from './group-commit.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
 import { LogCheckpoints } from './log-checkpoints.ts';
 import type { LogContext, LogDependencies } from './log-context.ts';
 import { LogDurability } from './log-durability.ts';
 import { LogHealth } from './log-health.ts';
+import { LogJournal } from './log-journal.ts';
 import { LogOffsets } from './log-offsets.ts';
 import { LogSegments } from './log-segments.ts';
 import { LogSpace } from './log-space.ts';
@@ -28,6 +30,7 @@ import { PruningMark } from './pruning-mark.ts';
 import { SegmentGaps } from './segment-gaps.ts';
 import { SegmentRoller } from './segment-roller.ts';
 import { StagedWrites } from './staged-writes.ts';
+import { TruncationBarrier } from './truncation-barrier.ts';
 
 export interface LogOptions {
   /** The partition's own directory. */
@@ -48,7 +51,10 @@ export interface LogParts extends LogContext {
   readonly segments: LogSegments;
   readonly staged: StagedWrites;
   readonly space: LogSpace;
+  readonly journal: LogJournal;
+  readonly barrier: TruncationBarrier;
   readonly durability: LogDurability;
+  readonly commits: GroupCommit;
   readonly gaps: SegmentGaps;
   readonly backfills: Backfills;
   readonly roller: SegmentRoller;
@@ -75,10 +81,20 @@ export function createParts(
     writes.report();
   });
   // One object gains the parts, because a copy for each would cost every partition a kilobyte. Its type grows with it.
-  const base = Object.assign(context, { health, files, indexes, pendingWrites: () => writes });
+  const base = Object.assign(context, {
+    health,
+    files,
+    indexes,
+    pendingWrites: () => writes,
+    flush: () => durability.flush(),
+  });
   const stored = Object.assign(base, { segments: new LogSegments(base), staged: new StagedWrites(base) });
-  const durable = Object.assign(stored, { durability: new LogDurability(stored), space: new LogSpace(base) });
+  const journaled = Object.assign(stored, { journal: new LogJournal(stored, fileNames) });
+  const guarded = Object.assign(journaled, { barrier: new TruncationBarrier(journaled) });
+  const durability: LogDurability = new LogDurability(guarded);
+  const durable = Object.assign(guarded, { durability, space: new LogSpace(base) });
   const gapped = Object.assign(durable, {
+    commits: new GroupCommit(durable),
     gaps: new SegmentGaps(durable, fileNames),
     backfills: new Backfills(stored, fileNames),
   });
@@ -94,7 +110,10 @@ export function createParts(
 function createContext(options: LogOptions, fileNames: readonly string[], dependencies: LogDependencies): LogContext {
   const { topic, partition, topicId } = options;
   const { fileSystem, clock, random, budget, ioBatch, recordThreads, diskSpace, writer, waitingTails } = dependencies;
-  const partitionDirectory = new PartitionDirectory({ path: options.directory, topicId }, fileSystem);
+  const partitionDirectory = new PartitionDirectory(
+    { path: options.directory, topicId, parent: dependencies.parentNames },
+    fileSystem,
+  );
   const offsets = new LogOffsets(new CompactionMark(partitionDirectory, fileNames, fileSystem), options.cleanedTo);
   const producers = new ProducerStates(options.producerIdExpirationMs);
   return {

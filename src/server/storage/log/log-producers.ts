@@ -12,7 +12,7 @@ import {
 } from '../record-work/prepare-append.ts';
 import type { LogParts } from './log-parts.ts';
 
-type Parts = Pick<LogParts, 'durability' | 'staged'> &
+type Parts = Pick<LogParts, 'commits' | 'staged'> &
   Pick<LogParts, 'clock' | 'missedBatches' | 'offsets' | 'producers' | 'verifications'>;
 
 const DEFAULT_TRANSACTION_VERSION = 0;
@@ -30,7 +30,7 @@ export class LogProducers {
 
   /** Returns an outcome if a batch is out of sequence or a duplicate, and undefined if the batches can be appended. */
   check(bytes: Buffer, options: LeaderAppendOptions): AppendOutcome | undefined {
-    const { staged, offsets, durability, missedBatches } = this.#log;
+    const { staged, offsets, commits, missedBatches } = this.#log;
     for (let at = 0; at < bytes.length; at += batch.batchBytes(bytes, at)) {
       const producerId = batch.producerId(bytes, at);
       if (producerId === batch.NO_PRODUCER_ID) continue;
@@ -47,7 +47,7 @@ export class LogProducers {
             appendTimeMs: original.timestamp,
             startOffset: offsets.start,
             duplicate: true,
-            durable: durability.flushIfRequested(original.lastOffset),
+            durable: commits.afterCommitOf(original.lastOffset),
           };
         }
       }

@@ -81,10 +81,15 @@ export class LogSegments {
     return low - 1;
   }
 
+  /** The segment that holds `offset`, and all later ones. */
+  from(offset: Offset): readonly Segment[] {
+    return this.#all.slice(Math.max(0, this.indexOf(offset)));
+  }
+
   /** The segment that holds `from` and the later ones that begin below `to`. */
   between(from: Offset, to: Offset): readonly Segment[] {
     if (from >= to) return [];
-    return this.#all.slice(Math.max(0, this.indexOf(from))).filter((segment) => segment.baseOffset < to);
+    return this.from(from).filter((segment) => segment.baseOffset < to);
   }
 
   /** Replaces the whole list. */

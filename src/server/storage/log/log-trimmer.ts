@@ -149,14 +149,14 @@ export class LogTrimmer {
   }
 
   #truncateFullyAndStartAt(offset: Offset, startOffset: Offset, deleteDelayMs?: number): void {
-    const { segments, offsets, durability, health } = this.#parts;
+    const { segments, offsets, barrier, health } = this.#parts;
     this.settleSwap?.();
     const old = segments.all;
     const reused = old.find((segment) => segment.baseOffset === offset);
     // If possible create the new segment first, so that a full disk fails the truncation before anything is lost. Do
     // not do so below the old end offset: after a crash the new segment would hide records there.
     const canCreateFirst =
-      !durability.isTruncationUnsynced && !this.#parts.checkpoints.isRecoveryPointTooHigh && offset >= offsets.end;
+      barrier.lifted === undefined && !this.#parts.checkpoints.isRecoveryPointTooHigh && offset >= offsets.end;
     if (canCreateFirst) this.#parts.gaps.forbidNewGaps();
     const created = canCreateFirst && reused === undefined ? segments.create(offset) : undefined;
     // Delete the oldest segment first: a crash in between leaves no gap before a segment that stays.
@@ -181,11 +181,12 @@ export class LogTrimmer {
   }
 
   #afterTruncation(): void {
-    const { segments, partitionDirectory, checkpoints, durability, offsets, health } = this.#parts;
+    const { segments, partitionDirectory, checkpoints, barrier, commits, offsets, health } = this.#parts;
     // The removal of producer snapshots must be durable, or a crash could restore them next to different records.
     partitionDirectory.noteChange();
-    checkpoints.truncated();
-    durability.markTruncated();
+    checkpoints.startTooHigh();
+    barrier.raise();
+    commits.forgetBeyond(offsets.end);
     health.runOrDefer(() => offsets.mark.lowerTo(offsets.end));
     segments.tail.reset();
     this.#parts.staged.producers.clear();
@@ -201,7 +202,7 @@ export class LogTrimmer {
 function skipTieredRecords(log: LogParts, { startOffset, offset, epochs, producers }: TierStart): void {
   const { segments, snapshots, offsets, fileSystem, partitionDirectory } = log;
   assert(offsets.end === startOffset && startOffset < offset, 'only an empty log skips records');
-  log.durability.syncTruncation();
+  log.barrier.liftNow();
   try {
     snapshots.writeDurably(offset, new Map(producers.map((entry) => [entry.producerId, entry])));
     log.epochs.restore(epochsBetween(epochs, startOffset, offset));

@@ -16,6 +16,7 @@ import type { AppendOutcome, LeaderAppendOptions } from '../record-work/prepare-
 import { withSchedulers } from '../schedulers.ts';
 import { appendEach, buildRecords, FIRST_TIMESTAMP, newLog, readAll } from './log.test-support.ts';
 import { Log } from './log.ts';
+import { durableEnd } from './log-fixture.test-support.ts';
 
 const CLIENT = { leaderEpoch: 0, origin: 'client' } as const;
 
@@ -152,12 +153,13 @@ test('a flush covers pending records, and fails if their write does', async () =
   const { log, clock, disk } = setUp({ flushMessages: 1 });
   const settle = async (outcome: AppendOutcome): Promise<void> => {
     assert.ok(outcome.ok && outcome.durable !== undefined);
-    while (clock.endTurn()) await new Promise(setImmediate);
+    do await new Promise(setImmediate);
+    while (clock.endTurn());
     await outcome.durable;
   };
   produce(log, 0);
   await settle(produce(log, 0));
-  assert.equal(log.recoveryPoint, 1);
+  assert.equal(durableEnd(log), 1);
   disk.fault = (operation) => (operation === 'write' ? { code: 'ENOSPC' } : undefined);
   await assert.rejects(settle(produce(log, 1)), /could not be written/);
 });

@@ -9,6 +9,7 @@ import type { QueuedJob } from '../files/directory-writer.ts';
 import { type AppendRejected, rejectAppend } from '../record-work/prepare-append.ts';
 import { flushJob } from '../segment/entry-file.ts';
 import type { Segment } from '../segment/segment.ts';
+import type { GroupCommit } from './group-commit.ts';
 import type { Uses } from './log-context.ts';
 import type { LogDurability } from './log-durability.ts';
 import type { LogHealth } from './log-health.ts';
@@ -16,12 +17,13 @@ import type { LogSegments } from './log-segments.ts';
 import { fullDiskError, type LogSpace } from './log-space.ts';
 import type { SegmentRoller } from './segment-roller.ts';
 import type { StagedWrites } from './staged-writes.ts';
+import type { TruncationBarrier } from './truncation-barrier.ts';
 
 /** The log is consistent when these callbacks run, and they may append. */
 export interface WriteListener {
   /** The end offset has advanced by records of this total size. */
   onWritten(bytes: number): void;
-  /** A flush that flush.messages required has ended. */
+  /** A commit that flush.messages required has ended. */
   onFlushed?(): void;
   /** The staged batches were dropped. Their offsets will be reused for other records. */
   onDropped(): void;
@@ -49,7 +51,9 @@ interface WriteParts
   > {
   readonly segments: LogSegments;
   readonly health: LogHealth;
+  readonly barrier: TruncationBarrier;
   readonly durability: LogDurability;
+  readonly commits: GroupCommit;
   readonly staged: StagedWrites;
   readonly space: LogSpace;
   readonly roller: SegmentRoller;
@@ -183,7 +187,7 @@ export class LogWrites {
     const end = (): void => {
       this.#isPreparingRoll = false;
     };
-    this.blockUntil(durability.flushWithSnapshot().then(end, end));
+    this.blockUntil(durability.flush({ withSnapshot: true }).then(end, end));
   }
 
   /** Backpressure does not apply to a stalled disk or a blocked log, so these limits bound their staged batches. */
@@ -304,11 +308,11 @@ export class LogWrites {
   }
 
   #writeToActive(bytes: Buffer): AppendRejected | undefined {
-    const { health, durability, segments, writer, clock } = this.#log;
+    const { health, barrier, segments, writer, clock } = this.#log;
     if (!health.isUsable) return storageError(health.unusableReason);
     assert(!this.hasJob, 'the event loop and the writer thread never write to a log at the same time');
     try {
-      durability.syncTruncation();
+      barrier.liftNow();
       const startedMs = writer?.wantsSample(bytes.length) === true ? clock.monotonicMs() : undefined;
       segments.active.write(bytes, this.#onTornWrite);
       if (startedMs !== undefined) writer!.noteSample(clock.monotonicMs() - startedMs);
@@ -325,7 +329,8 @@ export class LogWrites {
 
   #onWriteError(error: unknown): AppendRejected {
     // A partial write may have been truncated: make that durable before the next append.
-    this.#log.durability.markTruncated();
+    this.#log.barrier.raise();
+    this.#log.commits.forgetBeyond(this.#log.offsets.end);
     return storageError(this.#log.health.noteError(error, 'append to the log'));
   }
 
@@ -467,8 +472,8 @@ export class LogWrites {
   }
 
   #appendJob(length: number): QueuedJob {
-    const { durability, segments, staged, space } = this.#log;
-    durability.syncTruncation();
+    const { barrier, segments, staged, space } = this.#log;
+    barrier.liftNow();
     const segment = segments.active;
     const file = segment.borrow();
     const releaseFrames = staged.holdFrames();

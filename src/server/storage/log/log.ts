@@ -164,10 +164,10 @@ export class Log {
 
   /** The limit for a leader's high watermark: `endOffset`, unless records wait for a flush that flush.messages requires. */
   get committableOffset(): Offset {
-    return this.#parts.durability.committableOffset;
+    return this.#parts.commits.committableOffset;
   }
 
-  /** Everything below this offset is durable. */
+  /** Everything below this offset is durable without the journal. */
   get recoveryPoint(): Offset {
     return this.#parts.offsets.recoveryPoint;
   }
@@ -295,7 +295,8 @@ export class Log {
 
   /** Resolves when an append no longer has to fsync the last truncation on the event loop. Never rejects: the log reports a failure itself. */
   afterTruncationSync(): Promise<void> {
-    return this.#parts.durability.afterTruncationSync();
+    const { barrier, durability } = this.#parts;
+    return Promise.race([barrier.lifted, durability.pending]);
   }
 
   /** Resolves when everything appended until now is durable. Rejects with SluiceError STORAGE_FAILED. */

@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { syncPartitionMetadata, writePartitionMetadata } from '../base/partition-metadata.ts';
+import { DirectoryNames } from '../files/directory-names.ts';
 import type { DirectoryPath } from '../segment/open-files.ts';
 
 export class PartitionDirectory implements DirectoryPath {
@@ -14,13 +15,22 @@ export class PartitionDirectory implements DirectoryPath {
   readonly #fileSystem: FileSystem;
   #topicId: Uuid | undefined;
   #isMetadataDirty = false;
-  /** The directory may be missing from its parent after a power loss. */
-  #isNew = false;
+  readonly #parent: DirectoryNames;
+  /** The change of the parent that created this directory, until it is durable. */
+  #creation: number | undefined;
   /** Counters, because files can change while a sync runs. */
   #changes = 0;
   #syncedChanges = 0;
 
-  constructor(options: { readonly path: string; readonly topicId: Uuid | undefined }, fileSystem: FileSystem) {
+  constructor(
+    options: {
+      readonly path: string;
+      readonly topicId: Uuid | undefined;
+      readonly parent?: DirectoryNames | undefined;
+    },
+    fileSystem: FileSystem,
+  ) {
+    this.#parent = options.parent ?? new DirectoryNames(dirname(options.path), fileSystem);
     this.path = options.path;
     this.#topicId = options.topicId;
     this.#fileSystem = fileSystem;
@@ -54,7 +64,7 @@ export class PartitionDirectory implements DirectoryPath {
 
   /** After the directory was created, or an unclean shutdown: its files may be in the page cache only. */
   markUnsynced(): void {
-    this.#isNew = true;
+    this.#creation = this.#parent.noteChange();
     this.#isMetadataDirty = this.#topicId !== undefined;
     this.noteChange();
   }
@@ -75,15 +85,15 @@ export class PartitionDirectory implements DirectoryPath {
     if (!this.hasUnsyncedNames) return;
     const changes = this.#changes;
     await this.#fileSystem.syncDirectoryAsync(this.path);
-    if (this.#isNew) await this.#fileSystem.syncDirectoryAsync(dirname(this.path));
-    this.#isNew = false;
+    if (this.#creation !== undefined) await this.#parent.sync(this.#creation);
+    this.#creation = undefined;
     this.#syncedChanges = Math.max(this.#syncedChanges, changes);
   }
 
   /** The whole volume was synced. */
   noteSynced(): void {
     this.#isMetadataDirty = false;
-    this.#isNew = false;
+    this.#creation = undefined;
     this.#syncedChanges = this.#changes;
   }
 }

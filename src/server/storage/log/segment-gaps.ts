@@ -11,17 +11,10 @@
 import type { Offset } from '../../../common/base/units.ts';
 import * as batch from '../../../common/records/batch.ts';
 import { offsetsAfterPrefix } from '../base/log-files.ts';
-import { isOutOfDescriptors } from '../files/descriptor-shortage.ts';
 import type { Uses } from './log-context.ts';
-import type { LogDurability } from './log-durability.ts';
-import type { LogHealth } from './log-health.ts';
-import type { LogSegments } from './log-segments.ts';
+import { type SyncParts, syncNow } from './sync-now.ts';
 
-interface GapParts extends Uses<'fileSystem' | 'partitionDirectory' | 'offsets' | 'config'> {
-  readonly segments: LogSegments;
-  readonly health: LogHealth;
-  readonly durability: LogDurability;
-}
+type GapParts = SyncParts & Uses<'config'>;
 
 /** Records that a log should have, and whose files are gone. */
 export interface LostRecords {
@@ -117,12 +110,9 @@ export class SegmentGaps {
       this.forbidNewGaps();
       return;
     }
-    try {
-      this.#log.durability.flushNow();
-    } catch (error) {
-      if (!isOutOfDescriptors(error)) this.#log.health.fail(error, 'make the log durable');
-      throw error;
-    }
+    const { segments, offsets, health } = this.#log;
+    health.runDeferred();
+    syncNow(this.#log, segments.from(offsets.recoveryPoint), { doing: 'make the log durable', withNames: true });
     this.#storeNow(baseOffset);
   }
 

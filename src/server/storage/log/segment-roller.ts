@@ -7,15 +7,13 @@ import { MAX_RELATIVE_OFFSET } from '../segment/offset-index.ts';
 import type { Backfills } from './backfills.ts';
 import type { Uses } from './log-context.ts';
 import type { LogDurability } from './log-durability.ts';
-import type { LogHealth } from './log-health.ts';
-import type { LogSegments } from './log-segments.ts';
 import type { SegmentGaps } from './segment-gaps.ts';
 import type { StagedWrites } from './staged-writes.ts';
+import { type SyncParts, syncNow } from './sync-now.ts';
+import type { TruncationBarrier } from './truncation-barrier.ts';
 
-interface RollParts
-  extends Uses<'config' | 'clock' | 'writer' | 'offsets' | 'producers' | 'snapshots' | 'checkpoints'> {
-  readonly segments: LogSegments;
-  readonly health: LogHealth;
+interface RollParts extends SyncParts, Uses<'config' | 'clock' | 'writer' | 'producers' | 'snapshots' | 'checkpoints'> {
+  readonly barrier: TruncationBarrier;
   readonly durability: LogDurability;
   readonly gaps: SegmentGaps;
   readonly backfills: Backfills;
@@ -65,7 +63,7 @@ export class SegmentRoller {
     return firstBytes;
   }
 
-  /** Whether this write would fsync indexes on the event loop. In a log that fsyncs each write, that goes for most rolls. */
+  /** Whether this write would fsync indexes on the event loop. That goes for the roll of a flushed log. */
   wouldSyncIndexes(bytes: number, lastOffset: Offset, maxTimestamp: Timestamp): boolean {
     const { config, offsets } = this.#log;
     if (config.flushMessages !== 1 || offsets.recoveryPoint < offsets.end) return false;
@@ -82,12 +80,13 @@ export class SegmentRoller {
    * active segment is empty and begins there. Throws the I/O error and then leaves the log as it was.
    */
   roll(offset: Offset): void {
-    const { segments, snapshots, offsets, producers, durability, checkpoints } = this.#log;
+    const { segments, snapshots, offsets, producers, barrier, checkpoints } = this.#log;
     const base = Math.max(offset, offsets.end);
     const closing = segments.active;
     if (closing.baseOffset === base && closing.size === 0) return;
-    durability.syncTruncation();
-    if (this.#log.config.syncsBeforeRoll) durability.syncActiveSegment();
+    barrier.liftNow();
+    if (this.#log.config.syncsBeforeRoll && (closing.dirty || offsets.recoveryPoint < offsets.end))
+      syncNow(this.#log, [closing], { doing: 'make a segment durable', withNames: false });
     checkpoints.correctRecoveryPoint();
     this.#log.gaps.prepareRoll(base);
     closing.finishIndexes();

@@ -8,6 +8,7 @@ import {
   BATCH_BYTES,
   baseOffsets,
   coordinate,
+  durableEnd,
   filledLog,
   logFixture,
   pathOf,
@@ -109,8 +110,8 @@ describe('in a log that fsyncs each write', () => {
   /** Its segment is full and flushed, and an asynchronous fsync takes 5 ms. */
   async function dueForRoll() {
     const fixture = filledLog(4, { flushMessages: 1 });
-    const { disk, clock, run, takeIo } = fixture;
-    await run();
+    const { log, disk, clock, finish, takeIo } = fixture;
+    await finish(log.flush());
     disk.syncDelay = () => new Promise((resolve) => clock.after(5, resolve));
     takeIo();
     return fixture;
@@ -124,7 +125,7 @@ describe('in a log that fsyncs each write', () => {
     await Promise.all([...durable, run(100)]);
     const io = takeIo('sync', 'create').filter((name) => /index|log/.test(name) && !/^create .*index/.test(name));
     assert.deepEqual(io, ['sync 0.timeindex', 'create 4.log', 'sync 4.log']);
-    assert.deepEqual([baseOffsets(log), log.recoveryPoint], [[0, 4], 6]);
+    assert.deepEqual([baseOffsets(log), durableEnd(log)], [[0, 4], 6]);
   });
 
   test('appends stop waiting for the indexes once they fill the backlog', async () => {
@@ -138,7 +139,7 @@ describe('in a log that fsyncs each write', () => {
       [['sync 0.index', 'sync 0.timeindex'], [0, 4], 5],
     );
     await run(100);
-    assert.equal(log.recoveryPoint, 6);
+    assert.equal(durableEnd(log), 6);
   });
 
   test('an append that waits for the indexes fails if their fsync does', async () => {

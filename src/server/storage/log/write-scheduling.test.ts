@@ -9,6 +9,7 @@ import { Log } from './log.ts';
 import {
   BATCH_BYTES,
   coordinate,
+  durableEnd,
   errorOf,
   filledLog,
   logFixture,
@@ -323,7 +324,7 @@ describe('blocked writes', () => {
     assert.deepEqual([await stateOf(paused), from.writer.backlog.bytes, from.log.nextOffset], ['resolved', 0, 0]);
     assert.equal(produce(to.log, data()).duplicate, true);
     await to.run();
-    assert.deepEqual([await stateOf(durable), to.log.recoveryPoint, to.events], ['resolved', 1, [BATCH_BYTES]]);
+    assert.deepEqual([await stateOf(durable), durableEnd(to.log), to.events], ['resolved', 1, [BATCH_BYTES]]);
   });
 });
 

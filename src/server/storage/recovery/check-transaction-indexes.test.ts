@@ -85,7 +85,7 @@ const FLUSHED_ABORTS = 130;
 async function crash(damage: (index: Buffer) => Buffer, { cleanShutdown = false } = {}) {
   const aborts = (count: number) => Array.from({ length: count }, (_, id) => [begin(id), marker({ id })]).flat();
   const { log, parts, fileSystem, dependencies } = simulatedLog(aborts(FLUSHED_ABORTS));
-  await parts.durability.flushWithSnapshot();
+  await parts.durability.flush({ withSnapshot: true });
   for (const bytes of aborts(3)) {
     setOffsetAndEpoch(bytes, 0, log.endOffset, 0);
     assert.ok(log.appender.appendAsFollower(bytes).ok);

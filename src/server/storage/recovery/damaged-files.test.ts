@@ -36,7 +36,7 @@ async function createLog() {
   append();
   log.maintenance.roll();
   append();
-  await parts.durability.flushWithSnapshot();
+  await parts.durability.flush({ withSnapshot: true });
   const flushedBytes = parts.segments.active.size;
   append();
   return { log, fileSystem, dependencies, flushedBytes };

@@ -339,7 +339,7 @@ async function lookForCompaction({ gaps }: LogParts, segment: Segment): Promise<
  * crash cannot hide it.
  */
 async function truncateAfter(log: LogParts, index: number): Promise<void> {
-  const { segments, durability } = log;
+  const { segments, barrier } = log;
   const last = segments.all[index]!;
   // Newest first, so that a crash in between leaves no gap.
   const removed = segments.all.slice(index + 1).reverse();
@@ -347,7 +347,7 @@ async function truncateAfter(log: LogParts, index: number): Promise<void> {
   segments.set(segments.all.slice(0, index + 1));
   segments.delete(removed);
   last.file.use().truncateSync(last.size);
-  durability.markTruncated();
+  barrier.raise();
 }
 
 /** Applies the valid batches from the resume point on. Returns the number of bytes in the file after them. */
@@ -398,13 +398,13 @@ function isValid(segment: Segment, { bytes, at }: BatchCursor, previousEnd: Offs
 
 /** According to the checkpoint, all records in the files were deleted. This happens if an older directory was restored. */
 async function removeAll(log: LogParts): Promise<void> {
-  const { segments, offsets, epochs, snapshots, durability, logger } = log;
+  const { segments, offsets, epochs, snapshots, barrier, logger } = log;
   logger.warn('Dropping all segments because they are below the log start offset', { startOffset: offsets.start });
   const deleted = segments.all;
   await setAside(log, deleted);
   segments.set([]);
   segments.delete(deleted);
-  durability.markTruncated();
+  barrier.raise();
   epochs.clear();
   snapshots.removeWhere(() => true);
 }
@@ -418,14 +418,14 @@ function startEmpty({ segments, offsets, producers, snapshots }: LogParts): void
 }
 
 function finish(log: LogParts, options: RecoveryOptions): void {
-  const { segments, offsets, epochs, producers, snapshots, checkpoints, durability, partitionDirectory } = log;
+  const { segments, offsets, epochs, producers, snapshots, checkpoints, barrier, partitionDirectory } = log;
   const recoveryPoint = options.cleanShutdown ? offsets.recoveryPoint : options.recoveryPoint;
   offsets.restore({ recoveryPoint: Math.min(recoveryPoint, offsets.end) });
   if (options.recoveryPoint > offsets.end) checkpoints.recoveryPointTooHigh();
   if (!options.cleanShutdown) {
     // What the last process wrote, renamed or truncated may be in the page cache only. The flush after the log is
     // opened makes it durable, and costs little if it is already on disk.
-    durability.markTruncated();
+    barrier.raise();
     partitionDirectory.markUnsynced();
     snapshots.distrustLatest();
   }

@@ -154,10 +154,10 @@ test("a truncation restores the segment's timestamps, and resets its age if it b
   segment.truncateTo(2, 50);
   assert.deepEqual(segment.largestTimestamp(), { timestamp: FIRST_TIMESTAMP + 1, offset: 1 });
   assert.deepEqual([segment.ageMs(FIRST_TIMESTAMP + 5, clock), segment.createdMs, segment.lacksTimes], [5, 0, false]);
-  for (const sync of ['syncNow', 'syncIndexesNow']) {
+  for (const sync of ['sync', 'syncIndexesNow']) {
     assert.ok(segment.isUnsynced);
-    segment[sync]();
-    segment[sync]();
+    await segment[sync]();
+    await segment[sync]();
   }
   assert.deepEqual(takeIo('sync'), ['sync 0.log', 'sync 0.timeindex']);
   segment.truncateTo(0, 70);

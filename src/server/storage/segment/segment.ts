@@ -519,13 +519,6 @@ export class Segment {
     }
   }
 
-  /** Makes the batches durable before it returns. Throws the I/O error. */
-  syncNow(): void {
-    if (!this.dirty) return;
-    this.file.use().syncNow();
-    this.dirty = false;
-  }
-
   /** Whether a sync of the batches or an index has work to do. */
   get isUnsynced(): boolean {
     return this.dirty || this.hasDirtyIndexes || this.transactionIndex.dirty;

@@ -60,6 +60,7 @@ export class TransactionIndex {
   #lastMarker: Offset | undefined;
   /** The value of `#lastMarker` when the index last became dirty. */
   #syncedMarker: Offset | undefined;
+  #isNew = false;
 
   constructor(
     options: { readonly slot: FileSlot; readonly baseOffset: Offset; readonly fileBytes: number },
@@ -95,6 +96,7 @@ export class TransactionIndex {
 
   /** Adds a transaction whose marker is above all others here. If the disk is full, the next flush reports that. */
   append(transaction: AbortedTransaction): void {
+    this.#isNew ||= this.count === 0;
     const at = this.file.beginEntry();
     encodeAbortedTransaction(transaction, this.file.newEntryBytes, at);
     this.file.added();
@@ -194,13 +196,15 @@ export class TransactionIndex {
     return checkpointed === undefined || previous >= checkpointed;
   }
 
-  /** Makes all entries durable. Rejects with the I/O error. */
-  async sync(): Promise<void> {
+  /** Makes all entries durable. Resolves with whether the file is new, so that its name is not durable. Rejects with the I/O error. */
+  async sync(): Promise<boolean> {
     this.file.flush();
     const file = this.file.slot.borrow();
-    this.dirty = false;
+    const isNew = this.#isNew;
+    this.dirty = this.#isNew = false;
     try {
       await file.sync();
+      return isNew;
     } finally {
       this.file.slot.giveBack();
     }

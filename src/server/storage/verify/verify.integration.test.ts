@@ -335,7 +335,7 @@ test("a corrupt batch below a background flush's snapshot is not reported as bei
     await manager.open();
     const log = manager.getOrCreate(TOPIC, 'ckhF3xLEQsqTd6aJf9KTaQ', CONFIG, { isNew: true });
     appendEach(log, ['a', 'b']);
-    await Log.partsOf(log).durability.flushWithSnapshot();
+    await Log.partsOf(log).durability.flush({ withSnapshot: true });
     appendEach(log, ['c']);
     await manager.close();
     assert.deepEqual((await verify(directory)).findings, []);

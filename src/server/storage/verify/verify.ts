@@ -4,9 +4,10 @@
  * each index in memory.
  */
 
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
+import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { partitionName } from '../../../common/base/units.ts';
 import { readOffsets } from '../base/checkpoint-file.ts';
 import { CLEAN_SHUTDOWN_FILE } from '../base/clean-shutdown.ts';
@@ -21,6 +22,7 @@ import {
   START_OFFSET_FILE,
 } from '../base/log-files.ts';
 import { META_PROPERTIES_FILE, readMetaProperties } from '../base/meta-properties.ts';
+import { partitionsToReplay } from '../journal/read-journal.ts';
 import { type Finding, Findings, recoveryFrom, type Severity } from './finding.ts';
 import { verifyMetadataSnapshots } from './verify-metadata-snapshots.ts';
 import { type VerifiedLog, verifyPartition } from './verify-partition.ts';
@@ -94,7 +96,8 @@ export async function verifyDirectory(
     );
     if (name.startsWith(METADATA_TOPIC)) verifyMetadataSnapshots(path, findings, fileSystem);
   }
-  compareCheckpoints(directory, checkpoints, logs, findings);
+  const pending = checkJournal(isPartition ? dirname(directory) : directory, logs, findings, fileSystem);
+  compareCheckpoints(directory, checkpoints, { logs, pending }, findings);
   findings.flush();
   const sum = (count: (log: VerifiedLog) => number): number => logs.values().reduce((n, log) => n + count(log), 0);
   return {
@@ -178,10 +181,28 @@ function checkIdentity(directory: string, findings: Findings, fileSystem: FileSy
   }
 }
 
+/** Returns the partitions among `logs` whose latest records may be only in the journal. */
+function checkJournal(
+  directory: string,
+  logs: ReadonlyMap<string, VerifiedLog>,
+  findings: Findings,
+  fileSystem: FileSystem,
+): ReadonlySet<string> {
+  const pending = partitionsToReplay(directory, fileSystem).intersection(logs);
+  if (pending.size === 0) return pending;
+  findings.add({
+    severity: 'note',
+    path: directory,
+    problem: `a replay of the journal is pending, so the latest records of ${formatCounted(pending.size, 'partition')} may be missing from their segments`,
+    recovery: 'the next startup restores them; start and stop the broker before another program opens this directory',
+  });
+  return pending;
+}
+
 function compareCheckpoints(
   directory: string,
   checkpoints: ReadonlyMap<string, Offsets>,
-  logs: ReadonlyMap<string, VerifiedLog>,
+  { logs, pending }: { readonly logs: ReadonlyMap<string, VerifiedLog>; readonly pending: ReadonlySet<string> },
   findings: Findings,
 ): void {
   for (const [file, offsets] of checkpoints) {
@@ -191,7 +212,7 @@ function compareCheckpoints(
       if (log === undefined) {
         const problem = `${name} is not in this directory`;
         findings.add({ severity: 'note', path, problem, recovery: 'the next startup removes the entry' });
-      } else if (offset > log.endOffset) {
+      } else if (offset > log.endOffset && !pending.has(name)) {
         const problem = `${name} is at offset ${offset}, beyond the log end offset ${log.endOffset}`;
         const recovery = 'records were lost, or the file is out of step with the log; the next startup trusts the log';
         findings.add({ severity: file === CLEANER_FILE ? 'warning' : 'error', path, offset, problem, recovery });

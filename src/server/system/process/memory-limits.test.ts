@@ -43,6 +43,7 @@ test('without a container limit, the memory limits keep their defaults', () => {
     idleFrameBytes: 16 * MIB,
     sharedFrameBytes: 16 * MIB,
     writeBacklogBytes: 64 * MIB,
+    journalCommitBytes: MIB,
     dedupeBufferBytes: Infinity,
     indexCacheBytes: 64 * MIB,
     largestRequestBytes: Infinity,

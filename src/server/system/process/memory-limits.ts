@@ -32,6 +32,8 @@ const SHARES = {
   sharedFrameBytes: { percent: 4, max: 16 * MIB },
   /** Batches that wait for the disk of one log directory. */
   writeBacklogBytes: { percent: 6, max: 64 * MIB },
+  /** The next commit of one log directory's journal. */
+  journalCommitBytes: { percent: 0.5, max: MIB },
   /** Caps the default of log.cleaner.dedupe.buffer.size. */
   dedupeBufferBytes: { percent: 5, max: UNLIMITED },
   /** For local segments, and again for remote ones. */
