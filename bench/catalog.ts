@@ -34,6 +34,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     description: 'Sequential and random I/O with a warm and a cold page cache',
     isInReport: true,
   },
+  'cloud-volume': { directory: 'storage', description: 'What fsync costs on a default cloud volume (requires root)' },
   compression: { directory: 'storage', description: 'Compression ratio and CPU time of each codec on JSON events' },
   restore: { directory: 'storage', description: 'Restore throughput compared with copying the same files' },
   tiered: { directory: 'tiered', description: 'Uploads to tiered storage and remote reads, compared with Kafka' },

@@ -1,6 +1,6 @@
 /** Starts nodes of Sluice or Apache Kafka on the loopback interface, both from the same properties. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { NO_FSYNC } from '../../src/server/config/no-fsync.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
@@ -96,9 +96,20 @@ const SECURE_PROTOCOLS = new Map<Topology, string>([
 const POLL_MS = 100;
 const LOG_LEVEL = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn';
 
+interface NodeOptions {
+  /** Where the data is stored; default the temporary directory. */
+  readonly parent?: string;
+  /** These override the topology's properties. */
+  readonly settings?: Readonly<Record<string, string>>;
+}
+
 /** Returns as soon as the processes run. */
-export async function startNodes(product: Product, topology: Topology): Promise<Nodes> {
-  const home = makeDirectory();
+export async function startNodes(
+  product: Product,
+  topology: Topology,
+  { parent, settings }: NodeOptions = {},
+): Promise<Nodes> {
+  const home = parent === undefined ? makeDirectory() : mkdtempSync(join(parent, 'nodes-'));
   const count = topology.startsWith('three') ? 3 : 1;
   const isSecure = SECURE_PROTOCOLS.has(topology);
   const s3 = topology === 'tier in MinIO' ? await startMinio() : undefined;
@@ -113,6 +124,7 @@ export async function startNodes(product: Product, topology: Topology): Promise<
     httpPort: await unusedPort(),
     healthPorts: await unusedPorts(count),
     s3,
+    settings,
   };
   if (isSecure) new TestAuthority(home).certify('broker', { hasRsaKey: topology === 'three nodes with SCRAM' });
   const files = layout.ports.map((_, index) => writeProperties(layout, index));
@@ -207,6 +219,7 @@ interface Layout {
   readonly httpPort: number;
   readonly healthPorts: readonly number[];
   readonly s3: S3Server | undefined;
+  readonly settings: NodeOptions['settings'];
 }
 
 function writeProperties(layout: Layout, index: number): string {
@@ -238,7 +251,7 @@ function writeProperties(layout: Layout, index: number): string {
     'share.coordinator.state.topic.replication.factor': ports.length,
     'share.coordinator.state.topic.min.isr': Math.min(2, ports.length),
     'group.initial.rebalance.delay.ms': 0,
-    // This is Kafka's default. By its own default, Sluice would fsync each write to a single replica.
+    // This is Kafka's default. By its own default, Sluice would fsync each write.
     ...(topology !== 'durable node' && NO_FSYNC),
     // With the default, most of 1,000 connections wait for the kernel to repeat their first packet.
     'socket.listen.backlog.size': 1024,
@@ -246,6 +259,7 @@ function writeProperties(layout: Layout, index: number): string {
     'log.segment.delete.delay.ms': 10,
     ...(product.kind === 'kafka' && { 'log.initial.task.delay.ms': 10 }),
     ...topologyProperties(layout, index),
+    ...layout.settings,
   };
   const file = join(home, `${id}.properties`);
   const lines = Object.entries(properties).map(([key, value]) => `${key}=${value}\n`);

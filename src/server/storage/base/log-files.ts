@@ -19,8 +19,8 @@ export const CLEANER_FILE = 'cleaner-offset-checkpoint';
 export const HIGH_WATERMARK_FILE = 'replication-offset-checkpoint';
 /** The last abort marker of each segment, so that startup detects a transaction index that is missing or truncated. */
 export const ABORTS_FILE = 'sluice-aborts-checkpoint';
-/** The two files of a log directory's journal. They exist only while a broker runs, and after a crash. */
-export const JOURNAL_FILES = ['sluice-journal-0', 'sluice-journal-1'] as const;
+/** A log directory's journal. It exists only while a broker runs, and after a crash. A name with a number could be a partition's. */
+export const JOURNAL_FILES = ['sluice-journal-a', 'sluice-journal-b'] as const;
 /** An empty file in a partition's directory, which its journal entries name. */
 export const JOURNAL_TOKEN_PREFIX = 'sluice-journal-';
 export const CACHE_DIRECTORY = 'remote-log-index-cache';

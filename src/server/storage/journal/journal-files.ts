@@ -61,7 +61,7 @@ export class JournalFiles {
   #lastRoundBytes = 0;
   /** Set from the first use on. */
   #timer: Timer | undefined;
-  /** Set from a failure until the next commit. No file is created or freed before this time. */
+  /** Set from a failure until the next commit. No file is created before this time. */
   #retryMs: number | undefined;
   readonly #reportedLogs = new WeakSet<JournaledLog>();
   #isStopped = false;
@@ -135,7 +135,9 @@ export class JournalFiles {
 
   async #maintain(begin: () => void): Promise<void> {
     begin();
-    if (this.#dependencies.space.isFull) for (const file of [...this.#writable, ...this.#sealed]) this.#discard(file);
+    // The spare comes first, because the flushes for the other file may need its space.
+    if (this.#dependencies.space.isFull)
+      for (const file of [...this.#writable.toReversed(), ...this.#sealed]) this.#discard(file);
     for (const file of [...this.#sealed]) await this.#attempt(() => this.#free(file), file);
     for (const name of JOURNAL_FILES) await this.#attempt(() => this.#createIfAbsent(`${this.#directory}/${name}`));
     await this.#fillSpare();

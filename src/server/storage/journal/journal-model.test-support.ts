@@ -95,7 +95,7 @@ class Simulation {
     [1, (log, model) => this.#deleteOldest(log, model)],
     [1, (log, model) => this.#recreate(log, model)],
     [2, (log) => this.#world.manager.move(log, this.#pick(this.#world.directories))],
-    [1, () => this.#failOnce(/sluice-journal-\d$/)],
+    [1, () => this.#failOnce(/sluice-journal-[ab]$/)],
     [1, () => this.#failOnce(/\.log$/, 'sync')],
     [0.5, (log) => this.#failAlone(log)],
     [0.5, () => this.#fillDisk()],

@@ -12,7 +12,7 @@ import { simulateJournal } from './journal-model.test-support.ts';
 import { COMMITS_PER_FILE, JournalWorld, MAX_AGE_MS } from './journal-world.test-support.ts';
 
 const SEGMENT = '/a/t-0/00000000000000000000.log';
-const [FIRST_FILE, SECOND_FILE] = ['/a/sluice-journal-0', '/a/sluice-journal-1'];
+const [FIRST_FILE, SECOND_FILE] = ['/a/sluice-journal-a', '/a/sluice-journal-b'];
 const numbered = (count: number) => Array.from({ length: count }, (_, index) => `record ${index}`);
 
 /** A world whose log has `first` in its segment, and `values` in the journal. */
@@ -45,7 +45,7 @@ describe('a commit', () => {
     const logs = [];
     for (const topic of topics) logs.push(await world.journaledLog(topic));
     const sendToAll = () => world.run(Promise.all(logs.map((log) => world.send(log, 'second'))));
-    assert.deepEqual(await world.syncsOf(sendToAll), ['sluice-journal-0']);
+    assert.deepEqual(await world.syncsOf(sendToAll), ['sluice-journal-a']);
     assert.deepEqual([logs[0].committableOffset, logs[0].recoveryPoint], [2, 0]);
     await world.losePowerAndStart();
     for (const topic of topics) assert.deepEqual(world.values(topic), ['first', 'second']);
@@ -79,7 +79,7 @@ describe('a commit', () => {
     const later = [];
     world.disk.syncDelay = (path) => void (path === SEGMENT && later.push(world.send(log, 'second')));
     const syncs = await world.syncsOf(() => world.write(log, 'first').then(() => world.run(later[0])));
-    assert.deepEqual(syncs, ['0.log', 'partition.metadata', 't-0', 'a', 'sluice-journal-0']);
+    assert.deepEqual(syncs, ['0.log', 'partition.metadata', 't-0', 'a', 'sluice-journal-a']);
   });
 
   for (const [when, value, prepare, synced] of [
@@ -91,13 +91,13 @@ describe('a commit', () => {
       const { world, log } = await journaled([], { maxFileBytes: 2 ** 24 });
       prepare(log);
       assert.deepEqual(await world.syncsOf(() => world.write(log, value)), synced);
-      assert.deepEqual(await world.syncsOf(() => world.write(log, 'next')), ['sluice-journal-0']);
+      assert.deepEqual(await world.syncsOf(() => world.write(log, 'next')), ['sluice-journal-a']);
     });
   }
 
   test('that fails acknowledges nothing, and its file gets no more commits', async () => {
     const { world, log } = await journaled(['second']);
-    world.disk.fault = failing('sync', /journal-0/);
+    world.disk.fault = failing('sync', /journal-a/);
     world.disk.syncDelay = (path) =>
       path === SEGMENT ? new Promise((resolve) => world.clock.after(500, resolve)) : undefined;
     const acknowledged = world.send(log, 'third');
@@ -107,7 +107,7 @@ describe('a commit', () => {
     await world.settle(1000);
     assert.deepEqual(world.journalPaths(), [SECOND_FILE]);
     assert.match(world.problems[0].message, /Cannot write the journal/);
-    assert.deepEqual(await world.syncsOf(() => world.write(log, 'fourth')), ['sluice-journal-1']);
+    assert.deepEqual(await world.syncsOf(() => world.write(log, 'fourth')), ['sluice-journal-b']);
     await world.settle(11_000);
     assert.deepEqual([world.journalPaths().length, world.problems.length], [2, 1]);
   });
