@@ -69,7 +69,7 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
   decompresses to more than [128 MiB, or less in a small container](limits.md#memory-budget-in-a-container).
   \`sluice.record.validation.enable=false\` skips the validation of records for a topic or a broker, which saves CPU time but lets a
   faulty producer store a batch that stops consumers.
-- **A partition with one replica is fsynced before each acknowledgment,** because \`flush.messages\` defaults to 1 for it. Kafka never
+- **Every write is fsynced before its acknowledgment,** because \`flush.messages\` defaults to 1. Kafka never
   waits for an fsync by default, so a power failure loses acknowledged records. An explicit \`flush.messages\` or
   \`log.flush.interval.messages\` [opts out](../guides/deployment.md#power-failures-and-fsync).
 - **New topics are replicated by default.** Unless \`default.replication.factor\` is set, a topic gets

@@ -67,6 +67,8 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
         "Lists the broker's most recent incarnation IDs, one per startup. If the last registered incarnation is not listed, the directory is treated as a stale copy and its replicas must catch up. Without this file, the broker cannot detect a stale copy.",
       'sluice-aborts-checkpoint':
         'Lists the offset of the last flushed abort marker of each segment, so that a missing or truncated transaction index is detected at startup. An entry can also be a lower offset in the segment, such as the base offset that versions before 0.4.0 write. The file is written together with the recovery points.',
+      'sluice-journal-*':
+        'The two files of the [journal](journal.md#files). They exist only while a broker runs, and after a crash. Without them, a power failure loses the latest acknowledged records.',
       '.sluice-reserve':
         'Reserves [1 MiB of space for use when the disk fills up](../runbooks/operations.md#a-full-or-failing-disk).',
       '.lock.owner': "Identifies the process that is using the directory. This file supplements Kafka's `.lock` file.",
@@ -89,6 +91,8 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
         'Records the offset below which a follower is [rebuilt](replication.md#rebuilding-a-replica) instead of truncated. If the file is lost, the cleaner checkpoint takes its place. A value that is too high causes one needless rebuild.',
       '*/sluice-backfill-*':
         'The name is `sluice-backfill-OFFSET-FIRST_MS-LAST_MS`. It records when the segment that contains `OFFSET` received its first and last [batch that had already expired](storage.md#retention-of-backfilled-records). If the file is lost, or Kafka or Sluice 0.8.0 runs on the directory, retention uses the timestamps of the records.',
+      '*/sluice-journal-*':
+        "The log's [token](journal.md#tokens). Replay applies a journal entry only to a log that has the entry's token.",
       '*/sluice-pruned-*':
         'Records how far a pruned log must reach to contain the replacements of its deleted records. If the file is lost or outdated, a follower that has pruned more than its leader is [rebuilt](replication.md#rebuilding-a-replica) instead of truncated.',
       '*/sluice-remainder-of-*':

@@ -2,6 +2,7 @@
 
 import { formatEndpoint } from '../common/base/endpoint.ts';
 import type { BrokerId } from '../common/base/units.ts';
+import { NO_FSYNC } from '../server/config/no-fsync.ts';
 import type { AllOptions, EmbeddedBrokerConfig } from './cluster-options.ts';
 import type { ClusterSecurity } from './cluster-security.ts';
 
@@ -72,6 +73,8 @@ export function nodeConfig(layout: ClusterLayout, place: NodePlace): Properties 
     ...(controllerPort !== undefined && amongOthers(layout, place, forClients)),
     'log.dirs': place.directory,
     'group.initial.rebalance.delay.ms': '0',
+    // Temporary data need not survive a power failure.
+    ...(options.dataDir === undefined && NO_FSYNC),
     ...(clusterId !== undefined && {
       ...testDefaults(options),
       'sluice.cluster.id': clusterId,

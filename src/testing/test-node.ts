@@ -108,7 +108,6 @@ export class TestNode {
         interceptor,
         http,
         firstProducerId: firstProducerId(),
-        hasTemporaryData: layout.options.dataDir === undefined,
         ...(layout.options.dataDir === undefined &&
           process.platform !== 'win32' && { fileSystem: this.#temporaryDisk, hasRealDisk: true, startWriteThread }),
         onServices: (created) => {

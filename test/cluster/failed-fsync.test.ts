@@ -29,7 +29,7 @@ for (const fileSystem of FILE_SYSTEMS) {
     cleanUps.push(pool.unmount);
     const disk = mountLoopDisk(`${root}/disk`, { fileSystem, image: `${root}/pool/image`, bytes: 320 * 2 ** 20 });
     cleanUps.push(disk.unmount);
-    // Replicated partitions have this policy by default. With fsync, no acknowledged record is only in the page cache.
+    // With fsync, no acknowledged record is only in the page cache.
     const settings = { ...NO_FSYNC, 'metadata.log.dir': `${root}/metadata` };
     const start = () => startBrokerProcess(`${root}/disk/data`, { settings });
     let broker = await start();

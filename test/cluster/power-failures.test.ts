@@ -22,19 +22,11 @@ const FAILURES = Number(process.env.SLUICE_POWER_FAILURES ?? 17);
 const BULK = { transactions: 36, valueBytes: 2 ** 19, everyFailures: 9 };
 const COMPACTED = { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.cleanable.dirty.ratio': '0.01' };
 
-const FSYNC = { 'log.flush.interval.messages': '1' };
-
 const SCENARIOS = [
   { name: 'a single node', nodes: 'single', isDurable: true },
   { name: 'a single node without fsync', nodes: 'single', isDurable: false, settings: NO_FSYNC },
-  { name: 'one of three nodes', nodes: 'combined', isDurable: true },
-  {
-    name: 'all three nodes, with flush.messages=1',
-    nodes: 'combined',
-    isDurable: true,
-    hitsAll: true,
-    settings: FSYNC,
-  },
+  { name: 'one of three nodes without fsync', nodes: 'combined', isDurable: true, settings: NO_FSYNC },
+  { name: 'all three nodes', nodes: 'combined', isDurable: true, hitsAll: true },
 ];
 
 for (const fileSystem of FILE_SYSTEMS) {

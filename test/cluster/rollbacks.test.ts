@@ -11,6 +11,7 @@ import { seededRandom } from '../../src/common/base/random.ts';
 import { firstSeed } from '../../src/common/base/random-tests.test-support.ts';
 import { ResourceType } from '../../src/common/security/acl-types.ts';
 import { Operation } from '../../src/common/security/operations.ts';
+import { NO_FSYNC } from '../../src/server/config/no-fsync.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { logDirectoriesOf } from '../harness/cluster/log-directories.ts';
@@ -37,7 +38,8 @@ for (const [index, { fileSystem, nodes, faults }] of SCENARIOS.entries()) {
       fileSystem,
       diskBytes: 2 ** 30,
       schemaRegistry: true,
-      settings: { ...STATE_SETTINGS, 'sluice.remote.storage.url': `file://${scratch}` },
+      // With fsync, a power failure would move no log backward.
+      settings: { ...NO_FSYNC, ...STATE_SETTINGS, 'sluice.remote.storage.url': `file://${scratch}` },
     });
     const run = new RollbackRun(machinesOf(cluster, context), seededRandom(firstSeed + index));
     context.after(async () => {

@@ -18,6 +18,8 @@ export interface ClusterStep {
 
 type Action = (run: ClusterRun, random: Random) => string | undefined;
 
+import { fsyncs } from './node-properties.ts';
+
 /** The longest time between two steps. */
 const MAX_PAUSE_MS = 400;
 const TOPIC_PARTITIONS = 2;
@@ -108,11 +110,14 @@ const ACTIONS = {
   },
   killAll: (run, random) => {
     if (random.below(3) > 0 || run.world.hosts.some((host) => !run.mayKill(host))) return undefined;
+    // With fsync, even a power failure of all hosts loses no acknowledged record.
+    const losesPower = fsyncs(run.world.seed);
     for (const host of run.world.hosts) {
-      host.kill();
+      if (losesPower) host.losePower();
+      else host.kill();
       run.restartLater(host, randomDownMs(random));
     }
-    return 'kill all';
+    return losesPower ? 'all hosts lose power' : 'kill all';
   },
   losePower: (run, random) => {
     const host = run.pick(random, (each) => each.isUp);

@@ -8,6 +8,7 @@ import { type Random, seededRandom } from '../../src/common/base/random.ts';
 import { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
 import { connect } from '../../src/common/network/channel.ts';
 import type { BrokerServices } from '../../src/server/broker/services.ts';
+import { NO_FSYNC } from '../../src/server/config/no-fsync.ts';
 import { forgetAllCopyBuffers } from '../../src/server/connections/copy-buffers.ts';
 import { SimulatedBucket } from '../../src/server/object-store/simulated-object-store.test-support.ts';
 import { SimulatedEnsemble } from '../../src/server/zookeeper/ensemble.test-support.ts';
@@ -22,6 +23,7 @@ import {
   BROKER_PORT,
   type ClusterPlan,
   controllerIds,
+  fsyncs,
   isBroker,
   nodeCount,
   nodeProperties,
@@ -126,6 +128,7 @@ export class ClusterWorld {
           ),
           ...streamProperties(this.seed, brokerId),
           ...writerProperties(this.seed),
+          ...(!fsyncs(this.seed) && NO_FSYNC),
           ...this.#config,
         }),
       },

@@ -120,6 +120,11 @@ export function writerProperties(seed: number): Properties {
   return { 'sluice.log.writer.thread': ['always', 'auto', 'never'][seed % 3]! };
 }
 
+/** Half of the seeds opt out of fsync, so that a power failure takes records from a replica. */
+export function fsyncs(seed: number): boolean {
+  return seed % 4 >= 2;
+}
+
 function zooKeeperProperties({ layout, zooKeeperConnect, isAlone }: ClusterPlan): Properties {
   if (zooKeeperConnect === undefined) return {};
   return {

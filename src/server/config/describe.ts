@@ -17,7 +17,7 @@ import {
 import { DERIVED_MIN_ISR, derivesMinIsr, inheritedMinIsr, MIN_IN_SYNC, minIsrOf } from './min-isr.ts';
 import { isMirrorConfig } from './mirrors.ts';
 import { canonicalText, isSensitive, type Option, type OptionType } from './option.ts';
-import { flushesSoleReplica, resolveTopicConfig } from './topic-config.ts';
+import { resolveTopicConfig } from './topic-config.ts';
 import { type TopicOptionName, topicOptionNames, topicOptions, topicSynonyms } from './topic-options.ts';
 
 /** DescribeConfigsResponse.ConfigSource. */
@@ -73,8 +73,6 @@ export interface DescribeOptions {
 }
 
 interface TopicDescribeOptions extends DescribeOptions {
-  /** Whether every partition has one replica, which changes the default of `flush.messages`. */
-  readonly isUnreplicated?: boolean;
   /** The highest replica count of a partition, which determines the default of `min.insync.replicas`. */
   readonly replicas?: number;
 }
@@ -97,10 +95,6 @@ export function describeTopicConfigs(
   );
   return names.map((name) => {
     const option: Option = topicOptions[name];
-    if (name === 'flush.messages' && options.isUnreplicated && flushesSoleReplica(broker, overrides)) {
-      const synonym = { name: 'log.flush.interval.messages', value: '1', source: CONFIG_SOURCE.DEFAULT };
-      return entry(name, option, synonym.value, [synonym], false, options);
-    }
     if (name === MIN_IN_SYNC && hasDerivedMinIsr(broker, options)) {
       // The cluster-wide 1 is left out, because tools take the next synonym for the result of a reset.
       const own = overrides.has(name) ? [{ name, value: config.text(name), source: CONFIG_SOURCE.TOPIC }] : [];

@@ -56,11 +56,6 @@ export function resolveTopicConfig(broker: BrokerConfig, overrides: ReadonlyMap<
   return { get: get as TopicConfig['get'], text, minIsr, overrides };
 }
 
-/** Whether `flush.messages` is left to its default, which is 1 for a partition with one replica. */
-export function flushesSoleReplica(broker: BrokerConfig, overrides: ReadonlyMap<string, string>): boolean {
-  return !overrides.has('flush.messages') && !broker.hasExplicitValue('log.flush.interval.messages');
-}
-
 function effectiveValue(
   broker: BrokerConfig,
   overrides: ReadonlyMap<string, string>,

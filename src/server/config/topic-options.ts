@@ -72,8 +72,8 @@ export const topicOptions = {
     "How long to wait before removing a deleted segment's file from disk.",
   ),
   'flush.messages': long(
-    { default: LONG_MAX, min: 1 },
-    'Number of records written to a log before an fsync is forced. If neither this config nor the broker option is set, a partition with one replica uses 1.',
+    { default: 1, min: 1 },
+    'Number of records written to a log before an fsync is forced. With 1, writes are acknowledged only after an fsync.',
   ),
   'flush.ms': long({ default: LONG_MAX, min: 0 }, 'Maximum time before a record is flushed to disk with fsync.'),
   'follower.replication.throttled.replicas': list(

@@ -150,7 +150,7 @@ function createTopic(
   const topicId = newUuid(random);
   const overrides = new Map(configs.changes.map(({ name, value }) => [name, value ?? '']));
   const replicas = assignments[0]!.length;
-  const described = describeTopicConfigs(config, overrides, { isUnreplicated: replicas === 1, replicas });
+  const described = describeTopicConfigs(config, overrides, { replicas });
   described.sort((left, right) => (left.name < right.name ? -1 : 1));
   return {
     records: [

@@ -261,7 +261,6 @@ function createReplication(
     {
       logs,
       topicLookup: topics,
-      hasTemporaryData: context.hasTemporaryData,
       clock,
       logger,
       config,

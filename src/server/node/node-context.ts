@@ -33,8 +33,6 @@ export interface NodeContext {
   readonly fileSystem: FileSystem;
   /** Other threads see the same files. */
   readonly hasRealDisk: boolean;
-  /** See `NodeDependencies`. */
-  readonly hasTemporaryData: boolean;
   readonly firstProducerId: ProducerId;
   /** See `ClusterMembership.silentMs`. */
   readonly heartbeatSilentMs: () => number;

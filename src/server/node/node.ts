@@ -59,8 +59,6 @@ export interface NodeDependencies {
   readonly fileThreads?: FileThreads | undefined;
   /** Whether other threads see the files of `fileSystem`. Default: only with the default file system. */
   readonly hasRealDisk?: boolean;
-  /** The data is deleted with this node, so by default a sole replica does not wait for an fsync. */
-  readonly hasTemporaryData?: boolean;
   /** The lowest id that the controller gives to producers. Default: 0. */
   readonly firstProducerId?: ProducerId;
   /** See `MountGuardDependencies`. */
@@ -106,7 +104,6 @@ export async function startNode(
     random: systemRandom,
     fileSystem: realDisk,
     hasRealDisk: dependencies.fileSystem === undefined || dependencies.fileSystem === realDisk,
-    hasTemporaryData: false,
     firstProducerId: 0,
     ...(dependencies.fileSystem === undefined && !isWindows && { startWriteThread, fileThreads: workerFileThreads }),
     transport: nodeTransport,
@@ -190,7 +187,6 @@ class Node implements RunningNode {
       random,
       fileSystem: logs.fileSystem,
       hasRealDisk: dependencies.hasRealDisk,
-      hasTemporaryData: dependencies.hasTemporaryData,
       firstProducerId: dependencies.firstProducerId,
       transport,
       rejections: new Rejections(clock),

@@ -100,25 +100,26 @@ test("the broker's unclean.leader.election.enable sets prefersAvailability, exce
 
 const NEVER = 2 ** 63;
 
-test('a partition flushes every record while it has a single replica, whatever the other partitions have', () => {
-  const { apply, configs } = start([TOPIC_RECORD, partitionRecord(0, [1]), partitionRecord(1, [2, 1])]);
-  const intervals = () => [...configs.values()].map(({ log }) => log.flushMessages);
-  assert.deepEqual(intervals(), [1, NEVER]);
+test('by default, a partition flushes every record, whatever its replica count is', () => {
+  const { apply, configs } = start([TOPIC_RECORD, partitionRecord(0, [1]), partitionRecord(1, [2, 1, 3])]);
   apply(configRecord('flush.ms', '5000'));
-  assert.deepEqual(intervals(), [1, NEVER]);
-  apply(partitionRecord(0, [1, 2]), partitionRecord(1, [1]));
-  assert.deepEqual(intervals(), [NEVER, 1]);
+  assert.deepEqual(
+    [...configs.values()].map(({ log }) => log.flushMessages),
+    [1, 1],
+  );
 });
 
-test('during a reassignment, the only original replica and the only target replica flush every record', () => {
+test('during a reassignment, the only original and the only target replica of a dead-letter topic cannot opt out', () => {
+  const configs = [configRecord('flush.messages', '9'), configRecord('errors.deadletterqueue.group.enable', 'true')];
   const interval = (replicas: number[], addingReplicas: number[], removingReplicas: number[] = []) =>
-    start([TOPIC_RECORD, partitionRecord(0, replicas, { addingReplicas, removingReplicas })]).configs.get('t-0')?.log
-      .flushMessages;
+    start([TOPIC_RECORD, partitionRecord(0, replicas, { addingReplicas, removingReplicas }), ...configs]).configs.get(
+      't-0',
+    )?.log.flushMessages;
   assert.equal(interval([1, 2, 3], [2, 3]), 1);
   assert.equal(interval([2, 1], [2], [1]), 1);
   assert.equal(interval([1, 2], [1], [2]), 1);
-  assert.equal(interval([2, 1, 3], [1, 3]), NEVER);
-  assert.equal(interval([1, 2, 3], [3], [2]), NEVER);
+  assert.equal(interval([2, 1, 3], [1, 3]), 9);
+  assert.equal(interval([1, 2, 3], [3], [2]), 9);
 });
 
 test("an explicit flush interval applies to a single replica, even if it is Kafka's default", () => {

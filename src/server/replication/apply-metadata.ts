@@ -4,7 +4,7 @@ import type { BrokerId } from '../../common/base/units.ts';
 import { ZERO_UUID } from '../../common/base/uuid.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../common/config-names/system-topics.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { flushesSoleReplica, resolveTopicConfig } from '../config/topic-config.ts';
+import { resolveTopicConfig } from '../config/topic-config.ts';
 import { changedPartitions, type MetadataDelta } from '../metadata/delta.ts';
 import {
   type MetadataImage,
@@ -31,8 +31,6 @@ export interface MetadataTarget {
   readonly brokerId: BrokerId;
   /** The current configuration, including dynamic values. */
   config(): BrokerConfig;
-  /** Data that is deleted with this broker need not survive a power failure. */
-  readonly hasTemporaryData?: boolean;
   readonly replicas: Replicas;
 }
 
@@ -158,14 +156,13 @@ function isSoleReplica({ replicas, addingReplicas, removingReplicas }: Partition
 }
 
 function resolveConfig(target: MetadataTarget, image: MetadataImage, topic: string, isSole: boolean): ReplicaConfig {
-  const [broker, own] = [target.config(), topicConfigsOf(image, topic)];
-  const resolved = resolveTopicConfig(broker, own);
+  const own = topicConfigsOf(image, topic);
+  const resolved = resolveTopicConfig(target.config(), own);
   const prefersAvailability = resolved.get('unclean.leader.election.enable') && !needsCleanElection(topic, own);
   const config = { ...replicaConfigOf(topic, resolved), prefersAvailability };
   if (!isSole) return config;
   const log = { ...config.log };
-  const flushesByDefault = flushesSoleReplica(broker, own) && !target.hasTemporaryData;
-  if (flushesByDefault || log.policy.flushesSoleReplica) log.flushMessages = 1;
+  if (log.policy.flushesSoleReplica) log.flushMessages = 1;
   if (topic === TRANSACTION_STATE_TOPIC) log.minCompactionLagMs = Math.max(log.minCompactionLagMs, KEPT_OUTCOMES_MS);
   return { ...config, log };
 }

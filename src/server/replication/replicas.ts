@@ -562,7 +562,7 @@ export class Replicas implements ServedPartitions {
     const { log } = hosted;
     const beginsToFlush = config.log.flushMessages === 1 && log.config.flushMessages !== 1;
     log.setConfig(config.log);
-    // The earlier records may just have lost their other copies. A log reports its own flush failure.
+    // The earlier records must be as durable as the next ones. A log reports its own flush failure.
     if (beginsToFlush && log.recoveryPoint < log.endOffset) log.flush().catch(() => undefined);
     hosted.throttle = this.#throttleOf(hosted, config);
     hosted.commits.setMinInSyncReplicas(config.minInSyncReplicas);

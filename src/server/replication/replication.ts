@@ -33,8 +33,6 @@ export interface ReplicationDependencies {
   readonly logger: Logger;
   /** The current configuration, including dynamic values. */
   readonly config: () => BrokerConfig;
-  /** See `MetadataTarget`. */
-  readonly hasTemporaryData?: boolean;
   /** The image that was last passed to `hostAll` or `follow`. */
   readonly image: () => MetadataImage;
   /** The epoch of this broker's registration. */
@@ -254,8 +252,7 @@ export class Replication {
   }
 
   #metadataTarget(): MetadataTarget {
-    const { config, hasTemporaryData = false } = this.#dependencies;
-    return { brokerId: this.brokerId, config, hasTemporaryData, replicas: this.replicas };
+    return { brokerId: this.brokerId, config: this.#dependencies.config, replicas: this.replicas };
   }
 
   /** Applies the metadata at broker startup. */

@@ -95,8 +95,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     area: 'Configs',
-    description:
-      'For a topic with one replica, `flush.messages` defaults to 1, so each write is fsynced before it is acknowledged.',
+    description: '`flush.messages` defaults to 1, so each write is fsynced before it is acknowledged.',
     path: /configs\[flush\.messages\]\.(value|synonyms\[log\.flush\.interval\.messages\]\.value)$/,
     kafka: /^"9223372036854775807"$/,
     sluice: /^"1"$/,

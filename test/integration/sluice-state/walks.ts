@@ -56,6 +56,7 @@ const ID = 'AAAAAAAAAAAAAAAAAAAAZA';
 const NOTE = (name: string): Three => [ABSENT, ONE_VALUE, leaves(name)];
 const MISSING = /Log directories of the last registration are missing/;
 const LOCK_TESTS = 'directory-lock.test.ts';
+const JOURNAL_TESTS = 'journal/journal.test.ts';
 const HISTORY_TESTS = 'history/history.test.ts';
 const BACKUP = node({ next: backUp });
 
@@ -66,6 +67,11 @@ export const WALKS: Walks = {
       AT_STOP,
       AT_STOP,
       node({ atStop: true, leaves: { 'sluice-aborts-checkpoint': '0\n1\nforeign 0 7\n' } }),
+    ],
+    'sluice-journal-*': [
+      ABSENT,
+      elsewhere(JOURNAL_TESTS, 'ignores a journal that a release without one has left behind'),
+      elsewhere(JOURNAL_TESTS, 'ignores the journal of another directory, and deletes it'),
     ],
     '.sluice-reserve': [NODE, ONE_VALUE, THE_SAME],
     '.lock.owner': [
@@ -96,6 +102,7 @@ export const WALKS: Walks = {
     '*/sluice-compacted-to-*': [NODE, NODE, ONTO_PLAIN],
     '*/sluice-pruned-*': MARKER('mails-0/sluice-pruned-1-2-0'),
     '*/sluice-backfill-*': MARKER('plain-0/sluice-backfill-0-1000-5000'),
+    '*/sluice-journal-*': [NODE, leaves('plain-0/sluice-journal-00'), ONTO_PLAIN],
     '*/sluice-remainder-of-*': NOTE(`plain-0/sluice-remainder-of-${ID}`),
     '__cluster_metadata-0/directory-id': [ABSENT, ONE_VALUE, leaves('__cluster_metadata-0/directory-id', `${ID}\n`)],
     '__cluster_metadata-0/restoring': [ABSENT, NO_VOTE, NO_VOTE],

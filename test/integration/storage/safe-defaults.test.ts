@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { until } from '../../../src/common/base/until.test-support.ts';
 import { Client } from '../../../src/index.ts';
 import { NO_FSYNC } from '../../../src/server/config/no-fsync.ts';
+import { durableEnd } from '../../../src/server/storage/log/log-fixture.test-support.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { RunningCluster } from '../../../src/testing/running-cluster.ts';
 import { InProcessNodes } from '../../harness/sluice/in-process-nodes.ts';
@@ -32,7 +33,7 @@ test('a single broker fsyncs records, offsets, transaction state and jobs before
   const assertFlushed = (topic: string) => {
     const logs = [...broker.services.logs.all()].filter((log) => log.topic === topic && log.endOffset > 0);
     assert.ok(logs.length > 0, topic);
-    for (const { recoveryPoint, endOffset } of logs) assert.equal(recoveryPoint, endOffset, topic);
+    for (const log of logs) assert.equal(durableEnd(log), log.endOffset, topic);
   };
   await client.admin().createTopic({ name: 'orders' });
   for (const acks of ['all', 1]) {
@@ -50,21 +51,39 @@ test('a single broker fsyncs records, offsets, transaction state and jobs before
   assert.deepEqual(await defaultsAt(broker.address), [1, '1']);
 });
 
-test('the last replica of a partition fsyncs its earlier records when the others are removed', async () => {
+test('every in-sync replica fsyncs a record before it is acknowledged', async () => {
   await using nodes = await InProcessNodes.start({ count: 3 });
-  assert.deepEqual(await defaultsAt(nodes.address(1), 'orders'), [3, NEVER]);
+  assert.deepEqual(await defaultsAt(nodes.address(1), 'orders'), [3, '1']);
   await using client = new Client({ brokers: nodes.address(1) });
+  const durableEnds = () =>
+    [1, 2, 3].map((id) => durableEnd(nodes.node(id).services.logs.get({ topic: 'orders', partition: 0 })));
+  for (let end = 1; end <= 20; end++) {
+    await client.producer().send({ topic: 'orders', value: 'order' });
+    assert.deepEqual(durableEnds(), [end, end, end]);
+  }
+});
+
+test('a topic that stops opting out of fsync flushes its earlier records', async () => {
+  await using broker = await startTestBroker();
+  await using client = new Client({ brokers: broker.address });
+  await client.admin().createTopic({ name: 'orders', configs: { 'flush.messages': NEVER } });
   await client.producer().send({ topic: 'orders', value: 'order' });
-  const log = nodes.node(2).services.logs.get({ topic: 'orders', partition: 0 });
-  await until(() => log.endOffset === 1, 'the record is replicated');
-  assert.equal(log.recoveryPoint, 0);
-  await client.admin().reassignPartitions([{ topic: 'orders', partition: 0, replicas: [2] }]);
-  await until(() => log.config.flushMessages === 1 && log.recoveryPoint === 1, 'the record is on disk');
+  const log = broker.services.logs.get({ topic: 'orders', partition: 0 });
+  assert.equal(durableEnd(log), 0);
+  await new SluiceCommand({ brokers: broker.address }).output([
+    'config',
+    'alter',
+    'topic',
+    'orders',
+    '--reset',
+    'flush.messages',
+  ]);
+  await until(() => log.recoveryPoint === 1, 'the record is on disk');
 });
 
 test('doctor reports a topic that was created before the third broker joined', async () => {
   await using nodes = await InProcessNodes.start({ count: 2 });
-  assert.deepEqual(await defaultsAt(nodes.address(1), 'early'), [2, NEVER]);
+  assert.deepEqual(await defaultsAt(nodes.address(1), 'early'), [2, '1']);
   const sluice = new SluiceCommand({ brokers: nodes.address(1) });
   assert.doesNotMatch(await sluice.output(['doctor']), /before all brokers had joined/);
   await nodes.launch(3);
@@ -80,7 +99,7 @@ test('an embedded broker skips the fsync only in a directory that it deletes its
       const [{ address, services }] = running.brokers;
       await using client = new Client({ brokers: `${address.host}:${address.port}` });
       await client.producer().send({ topic: 'orders', value: 'order' });
-      return services.logs.get({ topic: 'orders', partition: 0 }).recoveryPoint;
+      return durableEnd(services.logs.get({ topic: 'orders', partition: 0 }));
     } finally {
       await running.close();
     }

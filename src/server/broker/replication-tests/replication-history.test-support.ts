@@ -43,7 +43,7 @@ export class ReplicationHistory {
 
   /** Every third seed flushes every record. Every fourth seed uses two fetchers for each leader. */
   static async create(seed: number): Promise<ReplicationHistory> {
-    const flushes = seed % 3 === 0 ? { 'flush.messages': 1 } : {};
+    const flushes = seed % 3 === 0 ? {} : { 'flush.messages': '9223372036854775807' };
     const configs = { 'min.insync.replicas': 2, 'internal.segment.bytes': 1500, ...flushes };
     const overrides = { 'num.replica.fetchers': seed % 4 === 0 ? '2' : '1' };
     const holdsDisks = seed % 3 === 0;

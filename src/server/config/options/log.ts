@@ -93,8 +93,8 @@ export const logOptions = {
     'Number of bytes of record data between offset index entries.',
   ),
   'log.flush.interval.messages': long(
-    { default: LONG_MAX, min: 1, mode: CLUSTER_WIDE },
-    'Number of records written to a log before an fsync is forced. If set to 1, writes are acknowledged only after fsync. If this option is not set, a partition with one replica uses 1.',
+    { default: 1, min: 1, mode: CLUSTER_WIDE },
+    'Number of records written to a log before an fsync is forced. With 1, writes are acknowledged only after an fsync. Kafka defaults to 9223372036854775807, which never waits for one.',
   ),
   'log.flush.interval.ms': long(
     { default: null, mode: CLUSTER_WIDE, fallbacks: [{ option: 'log.flush.scheduler.interval.ms', times: 1 }] },

@@ -335,6 +335,13 @@ describe('replay', () => {
     assert.deepEqual([world.values(), world.journalPaths()], [['first'], []]);
   });
 
+  test('ignores the journal of another directory, and deletes it', async () => {
+    const [{ world, crash }, other] = [await journaled(['second']), await journaled(['foreign'], { seed: 2 })];
+    crash().replaceFile(FIRST_FILE, other.world.fileSystem.readFile(FIRST_FILE));
+    await world.start();
+    assert.deepEqual([world.values(), world.journalPaths()], [['first'], []]);
+  });
+
   test('is announced by the verification, which does not report the records as lost', async () => {
     const { world, crash } = await journaled(['second']);
     await world.settle(6000);

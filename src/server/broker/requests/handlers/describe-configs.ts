@@ -61,9 +61,8 @@ function describe(
       if (problem !== undefined) return failure(ErrorCode.INVALID_TOPIC_EXCEPTION, problem);
       const topic = image.topics.byName.get(resourceName);
       if (topic === undefined) return failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'the topic does not exist');
-      const isUnreplicated = topic.partitions.every(({ replicas }) => replicas.length === 1);
       const replicas = topic.partitions.reduce((most, each) => Math.max(most, ownReplicaCount(each)), 1);
-      return success(describeTopicConfigs(config, own, { ...options, isUnreplicated, replicas }));
+      return success(describeTopicConfigs(config, own, { ...options, replicas }));
     }
     case RESOURCE_TYPE.BROKER:
       // An empty name stands for the default configs of all brokers.

@@ -6,7 +6,6 @@
 import { systemClock } from '../../../../common/base/clock.ts';
 import type { BrokerId } from '../../../../common/base/units.ts';
 import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
-import { controllerChoice } from '../../../../server/config/controller-quorum.ts';
 import { shareMemory } from '../../../../server/system/process/memory-limits.ts';
 import { printMessage } from '../../output/output.ts';
 import { placeBrokerDirectory } from './broker-directory.ts';
@@ -98,20 +97,10 @@ export function replicationDefaults(count: number, config: BrokerConfig): string
     'offsets.topic.replication.factor': replicas,
     // An explicit 1 would turn off the derived minimum ISR once other brokers join.
     ...(replicas === REPLICATION_FACTOR && { 'min.insync.replicas': 2 }),
-    // Replicas on one machine lose power together.
-    ...(!namesOtherControllers(config) && { 'log.flush.interval.messages': 1 }),
   };
   return Object.entries(defaults).flatMap(([name, value]) =>
     config.hasExplicitValue(name) ? [] : [`${name}=${value}`],
   );
-}
-
-/** Whether these brokers join a cluster that has nodes of its own, which are taken to be on other machines. */
-function namesOtherControllers(config: BrokerConfig): boolean {
-  const result = controllerChoice(config);
-  if (!result.ok || result.choice.kind === 'self') return false;
-  const { choice } = result;
-  return choice.kind === 'other' || !choice.isController || choice.voters.length + choice.servers.length > 1;
 }
 
 async function stopChild({ process: child, ended }: BrokerProcess): Promise<void> {

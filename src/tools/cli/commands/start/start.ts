@@ -27,10 +27,7 @@ export function addStartCommand(program: Command): void {
       '--brokers <count>',
       'number of brokers to start on this machine as a trial cluster, or auto for one broker per CPU core',
     )
-    .option(
-      '--no-fsync',
-      'acknowledge writes without waiting for an fsync, even if they have only one copy; a power failure can then lose them',
-    )
+    .option('--no-fsync', 'acknowledge writes without waiting for an fsync; a power failure can then lose them')
     .option('--schema-registry', 'serve a schema registry, by default on localhost:8081')
     .addOption(new Option('--json', "print the broker's ready message as JSON").default(false))
     .option('--detach', 'run the broker in the background and return once it is ready; stop it with sluice stop')
