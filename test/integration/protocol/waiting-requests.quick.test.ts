@@ -41,7 +41,9 @@ async function start(context: TestContext, options: InProcessNodeOptions = {}) {
   let resumed = Promise.resolve();
   const withPause = (file: FileHandle): FileHandle => {
     const sync = file.sync.bind(file);
-    return file.path.includes(topic) ? Object.assign(file, { sync: () => resumed.then(sync) }) : file;
+    return file.path.includes(topic) || file.path.includes('sluice-journal')
+      ? Object.assign(file, { sync: () => resumed.then(sync) })
+      : file;
   };
   const fileSystem: FileSystem = {
     ...disk,

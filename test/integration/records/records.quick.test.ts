@@ -189,11 +189,11 @@ function slowSyncDisk(behaviour: {
     };
     return file;
   };
-  const slowedIfSegment = (path: string, file: FileHandle): FileHandle =>
-    path.includes('durable-0') && path.endsWith('.log') ? slowed(file) : file;
+  const slowedIfNeeded = (path: string, file: FileHandle): FileHandle =>
+    /durable-0.*\.log$|sluice-journal-[ab]$/.test(path) ? slowed(file) : file;
   return Object.defineProperties(Object.create(disk) as FileSystem & typeof counts, {
-    open: { value: (path: string) => slowedIfSegment(path, disk.open(path)) },
-    openExisting: { value: (path: string) => slowedIfSegment(path, disk.openExisting(path)) },
+    open: { value: (path: string) => slowedIfNeeded(path, disk.open(path)) },
+    openExisting: { value: (path: string) => slowedIfNeeded(path, disk.openExisting(path)) },
     begun: { get: () => counts.begun },
     ended: { get: () => counts.ended },
   });

@@ -1,6 +1,7 @@
-/** A default single node with 200 active partitions on a disk that needs 10 ms for each fsync. Waits are compared with those of the producer. */
+/** A single node whose 200 active partitions fsync themselves, on a disk that needs 10 ms for each fsync. Waits are compared with those of the producer. */
+
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,6 +11,7 @@ import { until } from '../../../src/common/base/until.test-support.ts';
 import { consumerGroupHeartbeat } from '../../../src/common/protocol/apis/consumer-group-heartbeat.ts';
 import { findCoordinator } from '../../../src/common/protocol/apis/find-coordinator.ts';
 import { type ProduceResponse, produce } from '../../../src/common/protocol/apis/produce.ts';
+import { JOURNAL_FILES } from '../../../src/server/storage/base/log-files.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { buildFaultyMachine, createFaultyMachine } from '../../harness/cluster/faulty-machine.ts';
 import { batchOf, fetchFrom, produceTo } from '../../harness/protocol/partition-io.ts';
@@ -54,6 +56,8 @@ async function startBroker(context: TestContext) {
     await broker.kill();
     rmSync(home, { recursive: true, force: true });
   });
+  // Without its files, the journal turns every log down, as it does when it is full.
+  for (const name of JOURNAL_FILES) mkdirSync(join(dataDirectory, name));
   await makeTopic(other, 'wide', { partitions: PARTITIONS, configs: { 'segment.ms': String(SEGMENT_MS) } });
   await makeTopic(other, 'cold');
   await produceTo(other, { topic: 'cold' }, batchOf(['x'.repeat(500_000)]));

@@ -1,9 +1,11 @@
 /** How a topic becomes a queue, who may do that, and what keeps its jobs. */
+
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { type Admin, Client, type Queue } from '../../../src/index.ts';
 import type { BrokerServices } from '../../../src/server/broker/services.ts';
+import { durableEnd } from '../../../src/server/storage/log/log-fixture.test-support.ts';
 import { QUEUE_BROKER_SETTINGS } from '../../harness/clients/queue-scenarios.ts';
 import { type InProcessNode, startTestBroker } from '../../harness/sluice/test-broker.ts';
 
@@ -163,9 +165,9 @@ describe('queue definition', { concurrency: true, timeout: 60_000 }, () => {
   it('flushes single-replica queues and dead-letter topics', async () => {
     await admin.createQueue('durable');
     const { offset } = await client.queue('durable').add(1);
-    assert.ok(logOf('durable').recoveryPoint > offset);
+    assert.ok(durableEnd(logOf('durable')) > offset);
     await client.producer().send({ topic: 'dlq.durable', value: 'letter' });
-    assert.equal(logOf('dlq.durable').recoveryPoint, 1);
+    assert.equal(durableEnd(logOf('dlq.durable')), 1);
   });
 
   it('reports a job that blocks retention, and cancels it if its record is deleted', async () => {

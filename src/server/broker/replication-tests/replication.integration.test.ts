@@ -4,6 +4,7 @@ import { produce } from '../../../common/protocol/apis/produce.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
 import { ListOffsetsTimestamp } from '../../replication/reads/offset-lookup.ts';
+import { durableEnd } from '../../storage/log/log-fixture.test-support.ts';
 import { CONTROLLER, ReplicationCluster, recordsOf, TOPIC, TOPIC_ID } from './replication-cluster.test-support.ts';
 
 const values = (cluster: ReplicationCluster, id: number): string[] =>
@@ -294,7 +295,7 @@ describe('a follower', () => {
     assert.equal(cluster.partition(1).highWatermark, 0, 'the follower has not flushed the record yet');
     cluster.heldDisks.clear();
     assert.equal((await cluster.finish(waiting)).errorCode, ErrorCode.NONE);
-    for (const id of cluster.brokerIds) assert.equal(cluster.log(id).recoveryPoint, 1, `broker ${id}`);
+    for (const id of cluster.brokerIds) assert.equal(durableEnd(cluster.log(id)), 1, `broker ${id}`);
   });
 
   it('keeps committed records above its known high watermark after briefly being the leader', async () => {
@@ -522,7 +523,7 @@ describe('with flush.messages', () => {
     assert.equal((await cluster.finish(cluster.produce(1, ['a', 'b']))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
     disk.fault = undefined;
     assert.equal((await cluster.finish(cluster.produce(1, ['c']), 50)).errorCode, ErrorCode.NONE);
-    assert.equal(cluster.log(1).recoveryPoint, 1);
+    assert.equal(durableEnd(cluster.log(1)), 1);
   });
 });
 

@@ -120,6 +120,9 @@ describe('requests', () => {
       const { shard, clock, write, end, read } = await loaded(replica);
       const reply = kind === 'record' ? write(['a']) : end(true);
       replica.log.writes.writeNow();
+      // Only a checkpoint that must precede the acknowledgment can fail a flush temporarily.
+      replica.log.hosting.replaceEarlierStart();
+      replica.log.hosting.listeners.writeStartOffset = async () => replica.disk.capacityBytes === Infinity;
       replica.fillDisk();
       await replica.settle();
       const wait = shard.untilCommitted();

@@ -125,7 +125,7 @@ export function holdWrites({ log }: Partition): PromiseWithResolvers<void> {
 export function holdNextFlush({ log }: Partition): PromiseWithResolvers<void> {
   const flush = Promise.withResolvers<void>();
   const pending = [flush.promise];
-  override(Log.partsOf(log).durability, { flushIfDue: () => pending.shift() });
+  override(Log.partsOf(log).commits, { commitIfDue: () => pending.shift() });
   return flush;
 }
 

@@ -6,7 +6,7 @@ import { LEADER_EPOCH_FILE, MAX_NAME_LENGTH, PARTITION_METADATA_FILE } from './l
 const OFFSET_FILE = /^\d{20}[.-]/;
 const NAME_PREFIXES = [PARTITION_METADATA_FILE, LEADER_EPOCH_FILE];
 /** The marker files that `SLUICE_STATE` lists for a partition. An operator's `sluice-data.tar.gz` is not one. */
-const MARKER_FILE = /^sluice-(has|gaps-below|compacted-to|pruned|remainder-of|backfill)-/;
+const MARKER_FILE = /^sluice-(has|gaps-below|compacted-to|pruned|remainder-of|backfill|journal)-/;
 
 /** Whether the folder has no file that Kafka or Sluice keeps for a partition. False if it cannot be read, because it might have one. */
 export function lacksKafkaFiles(path: string, fileSystem: FileSystem): boolean {

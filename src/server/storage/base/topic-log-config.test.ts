@@ -35,7 +35,7 @@ function assertIncludes(actual: object, expected: object): void {
 
 test("a topic's configs become the options of its log", () => {
   for (const [configs, expected] of [
-    [{}, { ...defaultLogConfig, tier: undefined, queue: undefined, attachment: undefined }],
+    [{}, { ...defaultLogConfig, flushMessages: 1, tier: undefined, queue: undefined, attachment: undefined }],
     [{ 'cleanup.policy': 'compact' }, { compactPolicy: true, deletePolicy: false }],
     [{ 'max.decompressed.message.bytes': '5000' }, { maxRecordBytes: 5000 }],
     [{ 'compression.type': 'uncompressed' }, { compression: { codec: CODECS.none } }],
