@@ -386,6 +386,30 @@ const ACL = {
   host: 'string',
 } as const;
 
+const DEAD_LETTER = {
+  id: 'string',
+  jobId: 'string',
+  partition: 'number',
+  offset: 'number',
+  timestamp: 'number',
+  source: { ...PARTITION, offset: 'number' },
+  deliveryCount: 'number?',
+  reason: 'string?',
+  stack: 'string?',
+  content: 'string?',
+  key: 'string?',
+  value: 'string?',
+  valueBytes: 'number',
+  isHandled: 'boolean',
+  'handledUnavailable?': 'string',
+} as const;
+const REDRIVE = {
+  queue: 'string',
+  sent: 'number',
+  skippedCount: 'number',
+  skipped: [{ id: 'string', partition: 'number', offset: 'number', reason: 'string' }],
+} as const;
+
 /** Keyed by command, or by command and option if the option changes the output. */
 export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   produce: value({
@@ -577,6 +601,8 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
       protocolType: 'string',
     },
   ]),
+  'groups dead-letters': value([DEAD_LETTER]),
+  'groups redrive': value(REDRIVE),
   'groups reset-offsets': value([{ group: 'string', ...PARTITION, currentOffset: 'number?', newOffset: 'number' }]),
   'groups delete': value([{ group: 'string', deleted: 'boolean' }]),
   'groups delete-offsets': value([{ group: 'string', ...PARTITION, currentOffset: 'number' }]),
@@ -603,31 +629,8 @@ export const JSON_OUTPUT: Readonly<Record<string, JsonOutput>> = {
   ]),
   'queues schedule': value({ queue: 'string', name: 'string' }),
   'queues unschedule': value({ queue: 'string', name: 'string' }),
-  'queues dead-letters': value([
-    {
-      id: 'string',
-      jobId: 'string',
-      partition: 'number',
-      offset: 'number',
-      timestamp: 'number',
-      source: { ...PARTITION, offset: 'number' },
-      deliveryCount: 'number?',
-      reason: 'string?',
-      stack: 'string?',
-      content: 'string?',
-      key: 'string?',
-      value: 'string?',
-      valueBytes: 'number',
-      isHandled: 'boolean',
-      'handledUnavailable?': 'string',
-    },
-  ]),
-  'queues redrive': value({
-    queue: 'string',
-    sent: 'number',
-    skippedCount: 'number',
-    skipped: [{ id: 'string', partition: 'number', offset: 'number', reason: 'string' }],
-  }),
+  'queues dead-letters': value([DEAD_LETTER]),
+  'queues redrive': value(REDRIVE),
   'config describe': value([
     {
       type: 'string',

@@ -25,6 +25,8 @@ export const NAMED_TYPES: Readonly<Record<string, Fields>> = {
   Latency: objectAt('perf latency', 'latencyMs'),
   RecordLocation: objectAt('doctor', 'findings', 'records?'),
   ChangedJobs: objectAt('queues retry'),
+  DeadLetter: objectAt('queues dead-letters'),
+  RedriveResult: objectAt('queues redrive'),
   ChangedMirror: objectAt('mirrors pause'),
   MirrorLeftover: objectAt('mirrors verify', 'leftBehind?'),
   MirrorProblem: objectAt('mirrors verify', 'differences'),

@@ -102,7 +102,7 @@ Delete 2 topics with all records? [y/N]
 - Commands also ask for confirmation before a config change that loses data or blocks clients, and before lowering the
   replication factor. When run from a script, they print the warnings instead.
 - Deleting or resetting a queue's group from a script also prints a warning, because finished jobs will run again.
-- \`queues redrive\` asks for confirmation before resending all dead-lettered jobs.
+- \`queues redrive\` and \`groups redrive\` ask for confirmation before resending all dead letters.
 - Commands never prompt when there is no terminal. In scripts, \`mirrors promote\`, \`mirrors failover\` and
   \`mirrors create --reverse\` require \`--yes\`.
 - Commands that have an \`--execute\` option perform a dry run unless you pass it.

@@ -14,7 +14,7 @@ import { offsetFetch as offsetFetchApi } from '../../common/protocol/apis/offset
 import { ErrorCode, isRetriable } from '../../common/protocol/error-codes.ts';
 import { brokerError } from '../base/errors.ts';
 import { groupByTopic } from '../base/group-by-topic.ts';
-import type { BrokerConnection } from '../cluster/broker-connection.ts';
+import { type BrokerConnection, isSluice } from '../cluster/broker-connection.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { findCoordinator } from '../cluster/find-coordinator.ts';
 import { type CoordinatorResults, fromCoordinators } from './coordinators.ts';
@@ -191,6 +191,14 @@ export function compareTopicPartitions(left: TopicPartition, right: TopicPartiti
   return left.partition - right.partition;
 }
 
+interface CommitSettings extends CallSettings {
+  /** Replaces Apache Kafka's `offsets.retention.minutes`. The leader epochs are then not stored. */
+  readonly kafkaRetentionMs?: number;
+}
+
+/** KIP-211 removed the retention time from OffsetCommit. */
+const LAST_RETENTION_VERSION = 4;
+
 /** Commits offsets without a member id. The outcome is UNKNOWN_MEMBER_ID if the group has members. */
 export async function commitGroupOffsets(
   cluster: Cluster,
@@ -201,18 +209,19 @@ export async function commitGroupOffsets(
     readonly metadata?: string;
     readonly committedLeaderEpoch?: LeaderEpoch;
   })[],
-  settings: CallSettings = {},
+  settings: CommitSettings = {},
 ): Promise<Outcome<TopicPartition>[]> {
-  const topics = groupByTopic(offsets, ({ partition, offset, exactOffset, metadata, committedLeaderEpoch = -1 }) => ({
-    partitionIndex: partition,
-    committedOffset: exactOffsetOf({ offset, exactOffset }),
-    committedLeaderEpoch,
-    committedMetadata: metadata ?? '',
-  })).map((topic) => ({ ...topic, topicId: ZERO_UUID }));
   return withCoordinator(cluster, groupId, settings, async (connection) => {
-    const body = { groupId, memberId: '', topics };
+    const retentionTimeMs = isSluice(connection) ? undefined : settings.kafkaRetentionMs;
+    const topics = groupByTopic(offsets, ({ partition, offset, exactOffset, metadata, committedLeaderEpoch = -1 }) => ({
+      partitionIndex: partition,
+      committedOffset: exactOffsetOf({ offset, exactOffset }),
+      committedLeaderEpoch: retentionTimeMs === undefined ? committedLeaderEpoch : -1,
+      committedMetadata: metadata ?? '',
+    })).map((topic) => ({ ...topic, topicId: ZERO_UUID }));
+    const body = { groupId, memberId: '', topics, retentionTimeMs };
     const response = await connection.request(offsetCommitApi, body, {
-      atMostVersion: offsetCommitApi.before.topicIds,
+      atMostVersion: retentionTimeMs === undefined ? offsetCommitApi.before.topicIds : LAST_RETENTION_VERSION,
     });
     return partitionOutcomes(groupId, response.topics);
   });

@@ -150,7 +150,9 @@ export class JobQueue<V, R = unknown> {
   }
 
   #newSetup(): QueueSetup {
-    const setup = new QueueSetup(this.#cluster, this.#name, this.#options, this.#cluster.closing);
+    // Running workers continue on a replaced topic, so their group needs its configs even if that is not a queue.
+    const options = this.#workers.size > 0 ? { ...this.#options, plainTopic: true } : this.#options;
+    const setup = new QueueSetup(this.#cluster, this.#name, options, this.#cluster.closing);
     setup.onTestCluster = () => {
       clusterResets.unsubscribe(this.#onReset);
       if (!this.#stopping.signal.aborted) clusterResets.subscribe(this.#onReset);

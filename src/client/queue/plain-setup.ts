@@ -128,7 +128,19 @@ export class PlainSetup {
       if (!isDenied(error) || error.code !== 'GROUP_AUTHORIZATION_FAILED') throw error;
       await this.#doWithout(changes, error);
     }
+    if (this.#options.deadLetterTopic === false) await this.#optOutOfDeadLetters();
   });
+
+  /** The empty name equals the config's default, but only a stored one turns off a Sluice broker's default topic. */
+  async #optOutOfDeadLetters(): Promise<void> {
+    const resource = { type: 'group', name: this.#groupId } as const;
+    try {
+      const entry = (await this.#describe(resource)).get(DEAD_LETTER_TOPIC_CONFIG);
+      if (entry?.source === 'default') await this.#set(resource, { [DEAD_LETTER_TOPIC_CONFIG]: '' });
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+    }
+  }
 
   /** Makes the group start at the earliest offset, unless it has a config that says otherwise. */
   async offsetReset(): Promise<void> {

@@ -15,6 +15,7 @@ interface Checked {
   readonly isCurrent: boolean;
   readonly deadLetterPrefix: string;
   readonly movableTimeMs: number;
+  readonly needsConversion: boolean;
 }
 
 /** How long setup waits for an individual broker, which may be down. */
@@ -24,6 +25,11 @@ const POLL_MS = 20;
 /** Validates the definition on any one broker, without making changes. */
 export function checkQueue(cluster: Cluster, definition: QueueDefinition, signal: AbortSignal): Promise<Checked> {
   return cluster.retrying(signal, async () => send(await cluster.connection('any'), definition, true));
+}
+
+/** Describes a topic as it is: `whyNot` is null if it is a queue. */
+export function checkTopic(cluster: Cluster, topic: string, signal = cluster.closing): Promise<Checked> {
+  return checkQueue(cluster, { topic, creates: false, adopts: false, topicConfigs: [], groupConfigs: [] }, signal);
 }
 
 /** Resolves to null once the brokers have the queue, or to the reason why the topic cannot be a queue. */
@@ -50,6 +56,7 @@ async function send(
       isCurrent: false,
       deadLetterPrefix: '',
       movableTimeMs: -1,
+      needsConversion: false,
     };
   }
   const response = await connection.request(sluiceDefineQueue, { ...definition, validateOnly });

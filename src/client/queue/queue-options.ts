@@ -1,6 +1,7 @@
 /** Validates queue options and translates them to configs. */
 
 import {
+  COPY_RECORD_CONFIG,
   DEAD_LETTER_TOPIC_CONFIG,
   DELIVERY_LIMIT_CONFIG,
   queueGroupDefaults,
@@ -76,6 +77,7 @@ export function checkQueueOptions(options: QueueOptions<unknown>): void {
     keepFinishedMs: wholeNumber(0),
     partitions: wholeNumber(1),
     replicationFactor: wholeNumber(1),
+    plainTopic: flag,
     setup: flag,
     producer: anObject,
   });
@@ -110,7 +112,7 @@ export function wantedConfigs(
   ];
   const defaults = queueGroupDefaults(groupId, deadLetterPrefix);
   for (const { name } of given) defaults.delete(name);
-  if (deadLetterTopic === false) defaults.delete('errors.deadletterqueue.copy.record.enable');
+  if (deadLetterTopic === false) defaults.delete(COPY_RECORD_CONFIG);
   return [...Array.from(defaults, ([name, value]) => ({ name, value })), ...given];
 }
 

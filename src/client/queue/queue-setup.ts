@@ -5,10 +5,10 @@ import { invalidOption } from '../base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { needsSluice } from '../share/broker-support.ts';
 import { startAtEarliest } from '../share/start-at-earliest.ts';
-import { mayReadTopic } from './admin/queue-counts.ts';
+import { hasPosition, mayReadTopic } from './admin/queue-counts.ts';
 import { BOUNDS_REMEDY, explained, isDenied, once, PlainSetup, PREFIX_REMEDY } from './plain-setup.ts';
 import type { QueueOptions, RateLimit } from './queue.ts';
-import { checkQueue, defineQueue, type QueueDefinition } from './queue-definition.ts';
+import { checkQueue, checkTopic, defineQueue, type QueueDefinition } from './queue-definition.ts';
 import { checkQueueOptions, rateConfigs, topicConfigs, type WantedConfig, wantedConfigs } from './queue-options.ts';
 
 /** How often a worker checks whether its plain topic can now become a queue, for example after an upgrade. */
@@ -96,12 +96,27 @@ export class QueueSetup {
     const whyNot = await this.#defineWithGroup(this.#options, option !== undefined);
     if (whyNot === null) return;
     if (option !== undefined) await this.#reject(option, whyNot);
+    await this.#rejectExpiringJobs(whyNot);
     await this.#plain.group();
     if (!(await this.#plain.isAllSluice())) return;
     this.#cluster.log.warn(
       `topic ${this.#topic} is not a queue because ${whyNot}. Retention will delete unfinished jobs, and running jobs will lose their locks on a leader change. See sluice queues create --help.`,
     );
   });
+
+  /** A group that already works on the topic must keep working, so only a new one is rejected. */
+  async #rejectExpiringJobs(whyNot: string): Promise<void> {
+    if (this.#options.plainTopic === true) return;
+    const [topic, groupId] = [this.#topic, this.#groupId];
+    const { needsConversion } = await checkTopic(this.#cluster, topic, this.#signal);
+    if (!needsConversion || (await hasPosition(this.#cluster, groupId, topic, this.#signal))) return;
+    const command = `sluice queues create ${topic}${groupId === topic ? '' : ` --group ${groupId}`}`;
+    throw new SluiceError(
+      'NOT_A_QUEUE',
+      `topic ${topic} is not a queue because ${whyNot}, so retention would delete unfinished jobs. Convert it with "${command}", or set plainTopic: true`,
+      { remedy: `If the topic holds jobs, run: ${command}. To leave it as it is, set plainTopic: true.` },
+    );
+  }
 
   /**
    * The part of `group` that cannot wait for the topic: a group that is not named after it would start at its end and skip the

@@ -154,6 +154,11 @@ export interface QueueOptions<V, Input = V> {
   readonly partitions?: number;
   /** The replication factor used when creating the topic. Default: set by the broker. */
   readonly replicationFactor?: number;
+  /**
+   * Lets workers start on a topic that is not a queue, even though its retention can delete unfinished jobs. Otherwise, `process`
+   * rejects with NOT_A_QUEUE if the topic could be converted and the group is new to it. Default false.
+   */
+  readonly plainTopic?: boolean;
   /** With false, the queue neither creates topics nor reads or changes configs. Default true. */
   readonly setup?: boolean;
   /** Options for the producer that adds jobs. `lingerMs` defaults to 0. */

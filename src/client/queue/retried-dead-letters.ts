@@ -6,7 +6,8 @@ import { parseDeadLetter } from '../../common/records/dead-letter.ts';
 import { groupOffsets } from '../admin/groups.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { PartitionReader } from '../consumer/fetching/reader.ts';
-import { boundsOf, namedDeadLetterTopic } from './admin/redrive.ts';
+import { findDeadLetterTopic } from './admin/dead-letter-topic.ts';
+import { boundsOf } from './admin/redrive.ts';
 import { redriveGroupOf, validProgress } from './admin/redrive-progress.ts';
 
 export interface RetriedJob extends TopicPartition {
@@ -43,10 +44,14 @@ export function markDeadLetterAsSent(
 }
 
 async function mark(cluster: Cluster, job: RetriedJob): Promise<void> {
-  const topic = await namedDeadLetterTopic(cluster, job.group);
-  if (topic === undefined) return;
+  const found = await findDeadLetterTopic(cluster, job.group);
+  if (found?.isMissing !== false) return;
+  const topic = found.name;
   const place = { topic, partition: job.partition % (await cluster.topic(topic)).partitions.length };
   const offset = await findDeadLetter(cluster, place, job);
+  // A default topic does not receive rejected jobs.
+  if (offset === undefined && found.isDefault) return;
+  if (offset === undefined) throw new SluiceError('JOB_NOT_FOUND', `the dead letter was not found in topic ${topic}`);
   const [bounds] = await boundsOf(cluster, [place]);
   const committed = await groupOffsets(cluster, redriveGroupOf(job.group));
   const stored = committed.find((each) => each.topic === topic && each.partition === place.partition);
@@ -57,7 +62,7 @@ async function mark(cluster: Cluster, job: RetriedJob): Promise<void> {
   await progress.save(cluster, job.group, bounds!);
 }
 
-async function findDeadLetter(cluster: Cluster, place: TopicPartition, job: RetriedJob): Promise<Offset> {
+async function findDeadLetter(cluster: Cluster, place: TopicPartition, job: RetriedJob): Promise<Offset | undefined> {
   let left = MAX_READ_DEAD_LETTERS;
   for (const backoffMs of BACKOFF_STEPS_MS) {
     if (left <= 0) break;
@@ -77,5 +82,5 @@ async function findDeadLetter(cluster: Cluster, place: TopicPartition, job: Retr
       if (--left <= 0) break;
     }
   }
-  throw new SluiceError('JOB_NOT_FOUND', `the dead letter was not found in topic ${place.topic}`);
+  return undefined;
 }

@@ -1,5 +1,7 @@
 /** The configs of a job queue's topic, group and dead-letter topic. */
 
+import { createHash } from 'node:crypto';
+
 export const QUEUE_CONFIG = 'sluice.queue.enable';
 export const DELAYED_DELIVERY_CONFIG = 'sluice.delayed.delivery.enable';
 export const TAKES_DEAD_LETTERS_CONFIG = 'errors.deadletterqueue.group.enable';
@@ -9,6 +11,7 @@ export const NEW_DEAD_LETTER_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
   'retention.ms': '-1',
 };
 export const DEAD_LETTER_TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
+export const COPY_RECORD_CONFIG = 'errors.deadletterqueue.copy.record.enable';
 export const DELIVERY_LIMIT_CONFIG = 'share.delivery.count.limit';
 export const ATTEMPTS_CONFIG = 'sluice.queue.attempts';
 
@@ -23,14 +26,20 @@ export function queueGroupDefaults(groupId: string, deadLetterPrefix: string): M
     ['sluice.share.retry.backoff.multiplier', `${DEFAULT_BACKOFF.multiplier}`],
     ['sluice.share.retry.backoff.max.ms', `${DEFAULT_BACKOFF.maxDelayMs}`],
     [DEAD_LETTER_TOPIC_CONFIG, defaultDeadLetterTopic(groupId, deadLetterPrefix)],
-    ['errors.deadletterqueue.copy.record.enable', 'true'],
+    [COPY_RECORD_CONFIG, 'true'],
   ]);
 }
 
-/** Group IDs can contain characters that are illegal in topic names. */
-function defaultDeadLetterTopic(groupId: string, prefix: string): string {
+const MAX_TOPIC_LENGTH = 249;
+const HASH_LENGTH = 16;
+
+/** Group IDs can be longer than topic names, and contain characters that are illegal in them. */
+export function defaultDeadLetterTopic(groupId: string, prefix: string): string {
   const name = groupId.replaceAll(/[^\w.-]/g, '_');
-  return `dlq.${name}`.startsWith(prefix) ? `dlq.${name}` : `${prefix}${name}`;
+  const topic = `dlq.${name}`.startsWith(prefix) ? `dlq.${name}` : `${prefix}${name}`;
+  if (topic.length <= MAX_TOPIC_LENGTH) return topic;
+  const hash = createHash('sha256').update(groupId).digest('hex').slice(0, HASH_LENGTH);
+  return `${topic.slice(0, MAX_TOPIC_LENGTH - HASH_LENGTH - 1)}-${hash}`;
 }
 
 /** Compares numbers by value, because brokers report some configs as `2.0` rather than `2`. */
@@ -38,8 +47,10 @@ export function isSameValue(wanted: string | null, found: string | null | undefi
   return (wanted ?? '') === (found ?? '') || (!!wanted && !!found && Number(wanted) === Number(found));
 }
 
-/** Appended to a share group's ID to name the consumer group whose offsets track its redriven dead letters. */
+/** Appended to a group's ID to name the consumer group whose offsets track its redriven dead letters. */
 export const REDRIVE_SUFFIX = '.redrive';
+/** Begins the metadata of that group's offsets. It has no digits, because earlier releases parse every number as an offset. */
+export const REDRIVE_MARK = 'redrive;';
 
 /** The feature that a broker advertises in its registration if it can lead a queue. */
 export const QUEUE_FEATURE = { name: 'sluice.queues', minSupportedVersion: 0, maxSupportedVersion: 1 };

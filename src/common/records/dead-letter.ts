@@ -32,6 +32,11 @@ export interface DeadLetter {
   readonly timestamp: Int64 | undefined;
 }
 
+interface AnyHeader {
+  readonly key: string;
+  readonly value: Buffer | string | null;
+}
+
 const KAFKA_PREFIX = '__dlq.errors.';
 const SLUICE_PREFIX = 'sluice-dlq-';
 const HEADERS = {
@@ -58,6 +63,8 @@ export function deadLetterHeaders(letter: DeadLetter): NewHeader[] {
 /** The order matters: `topic` begins a set, and a record that has failed in several topics has a set for each. */
 const CONSUMER_FIELDS = ['topic', 'partition', 'offset', 'error', 'timestamp', 'group'] as const;
 const CONSUMER_PREFIX = 'dead-letter-';
+const CONSUMER_HEADERS: ReadonlySet<string> = new Set(CONSUMER_FIELDS.map((field) => `${CONSUMER_PREFIX}${field}`));
+const TOPIC_NAME = /^[\w.-]{1,249}$/;
 
 export function consumerDeadLetterHeaders(
   fields: Record<(typeof CONSUMER_FIELDS)[number], string | Int64 | undefined>,
@@ -76,12 +83,10 @@ export function isKeptHeader({ key }: { readonly key: string }): boolean {
   return !key.startsWith(KAFKA_PREFIX) && !key.startsWith(SLUICE_PREFIX) && key !== DELIVER_AT_HEADER;
 }
 
-/** Returns undefined if these are not the headers of a dead-letter record. */
-export function parseDeadLetter(
-  headers: readonly { readonly key: string; readonly value: Buffer | string | null }[],
-): DeadLetter | undefined {
-  const text = (field: keyof DeadLetter) => headers.findLast(({ key }) => key === HEADERS[field])?.value?.toString();
-  const number = (field: keyof DeadLetter) => (/^\d{1,15}$/.test(text(field) ?? '') ? Number(text(field)) : undefined);
+/** Returns undefined if these are not the headers of a broker's dead letter. */
+export function parseDeadLetter(headers: readonly AnyHeader[]): DeadLetter | undefined {
+  const text = (field: keyof DeadLetter) => lastText(headers, HEADERS[field]);
+  const number = (field: keyof DeadLetter) => wholeNumber(text(field));
   const timestamp = parseInt64(text('timestamp') ?? '');
   const [topic, partition, offset, group] = [text('topic'), number('partition'), number('offset'), text('group')];
   if (topic === undefined || partition === undefined || offset === undefined || group === undefined) return undefined;
@@ -97,4 +102,43 @@ export function parseDeadLetter(
     content: CONTENTS.find((content) => content === text('content')),
     timestamp: timestamp !== undefined && timestamp >= 0 ? timestamp : undefined,
   };
+}
+
+/**
+ * Parses the last set of a consumer's headers, and returns the other headers as `ownHeaders`. Returns undefined if there is no
+ * valid set, or if a broker has dead-lettered the record since. A set that names no group belongs to `defaultGroup`.
+ */
+export function parseConsumerDeadLetter<Header extends AnyHeader>(
+  headers: readonly Header[],
+  defaultGroup: string,
+): { readonly letter: DeadLetter; readonly ownHeaders: Header[] } | undefined {
+  const start = headers.findLastIndex(({ key }) => key === `${CONSUMER_PREFIX}topic`);
+  if (start <= headers.findLastIndex(({ key }) => key === HEADERS.topic)) return undefined;
+  const isOfSet = ({ key }: Header, at: number) => at >= start && CONSUMER_HEADERS.has(key);
+  const set = headers.filter(isOfSet);
+  const text = (field: (typeof CONSUMER_FIELDS)[number]) => lastText(set, `${CONSUMER_PREFIX}${field}`);
+  const [topic, partition, offset] = [text('topic'), wholeNumber(text('partition')), wholeNumber(text('offset'))];
+  if (topic === undefined || !TOPIC_NAME.test(topic) || partition === undefined || offset === undefined)
+    return undefined;
+  const letter: DeadLetter = {
+    topic,
+    partition,
+    offset,
+    group: text('group') ?? defaultGroup,
+    deliveryCount: undefined,
+    message: undefined,
+    reason: text('error'),
+    stack: undefined,
+    content: 'copied',
+    timestamp: parseInt64(text('timestamp') ?? ''),
+  };
+  return { letter, ownHeaders: headers.filter((header, at) => !isOfSet(header, at)) };
+}
+
+function lastText(headers: readonly AnyHeader[], name: string): string | undefined {
+  return headers.findLast(({ key }) => key === name)?.value?.toString();
+}
+
+function wholeNumber(text = ''): number | undefined {
+  return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
 }

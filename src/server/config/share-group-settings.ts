@@ -17,9 +17,6 @@ export interface ShareGroupSettings {
   readonly retryBackoffMultiplier: number;
   readonly retryBackoffMaxMs: number;
   readonly hasKeyOrder: boolean;
-  /** Undefined if the group has none. */
-  readonly deadLetterTopic: string | undefined;
-  readonly copiesDeadLetters: boolean;
   /** This setting and those below apply only to topics that are queues. */
   readonly queueAttempts: number;
   readonly isPaused: boolean;
@@ -45,8 +42,6 @@ export function shareGroupSettings(broker: BrokerConfig, own: ReadonlyMap<string
     retryBackoffMultiplier: plainGroupValue(own, 'sluice.share.retry.backoff.multiplier'),
     retryBackoffMaxMs: plainGroupValue(own, 'sluice.share.retry.backoff.max.ms'),
     hasKeyOrder: plainGroupValue(own, 'sluice.share.order') === 'key',
-    deadLetterTopic: plainGroupValue(own, 'errors.deadletterqueue.topic.name') || undefined,
-    copiesDeadLetters: plainGroupValue(own, 'errors.deadletterqueue.copy.record.enable'),
     queueAttempts: plainGroupValue(own, 'sluice.queue.attempts') ?? deliveryCountLimit,
     isPaused: plainGroupValue(own, 'sluice.queue.paused'),
     rateMax: plainGroupValue(own, 'sluice.queue.rate.max'),

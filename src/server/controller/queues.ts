@@ -55,6 +55,9 @@ interface Step {
 
 const PREFIX_OPTION = 'errors.deadletterqueue.topic.name.prefix';
 const DEAD_LETTER_SHARE_VERSION = 2;
+/** The reasons that `sluice queues create` overcomes. */
+const PLAIN = 'it was created as a plain topic';
+const MAY_NOT_CONVERT = 'this user lacks AlterConfigs permission on it';
 
 export function defineQueue(
   image: MetadataImage,
@@ -76,7 +79,15 @@ export function defineQueue(
 export function checkQueue(image: MetadataImage, request: Request, caller: Caller): SluiceDefineQueueResponse {
   const whyNot = whyNoQueue(image, request, caller) ?? null;
   const isCurrent = whyNot === null && stepsOf(image, request, caller).length === 0;
-  return { errorCode: ErrorCode.NONE, whyNot, isCurrent, deadLetterPrefix: caller.config.get(PREFIX_OPTION) ?? '' };
+  const deadLetterPrefix = caller.config.get(PREFIX_OPTION) ?? '';
+  const needsConversion = (whyNot === PLAIN || whyNot === MAY_NOT_CONVERT) && hasRetention(image, request, caller);
+  return { errorCode: ErrorCode.NONE, whyNot, isCurrent, deadLetterPrefix, needsConversion };
+}
+
+function hasRetention(image: MetadataImage, { topic }: Request, { config }: Caller): boolean {
+  const resolved = resolveTopicConfig(config, topicConfigsOf(image, topic));
+  const hasLimit = resolved.get('retention.ms') >= 0 || resolved.get('retention.bytes') >= 0;
+  return hasLimit && resolved.get('cleanup.policy').includes('delete');
 }
 
 function whyNoQueue(image: MetadataImage, request: Request, { config, access }: Caller): string | undefined {
@@ -95,10 +106,8 @@ function whyNoQueue(image: MetadataImage, request: Request, { config, access }: 
   }
   if (!image.topics.byName.has(topic)) return creates ? undefined : 'it does not exist';
   if (creates && isOfEarlierRelease(image, request) && isWorker(request, access)) return undefined;
-  if (!adopts) return 'it was created as a plain topic';
-  return access.has(Operation.alterConfigs, ResourceType.topic, topic)
-    ? undefined
-    : 'this user lacks AlterConfigs permission on it';
+  if (!adopts) return PLAIN;
+  return access.has(Operation.alterConfigs, ResourceType.topic, topic) ? undefined : MAY_NOT_CONVERT;
 }
 
 function isOfEarlierRelease(image: MetadataImage, { topic, groupId }: Request): boolean {

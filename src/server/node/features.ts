@@ -171,7 +171,7 @@ function createQueues(node: NodeContext, core: Core) {
     advertised: [QUEUE_FEATURE],
     onPartitionChanged: (source) => partitions.onPartitionChanged(source),
     onMetadataUpdate: () => partitions.wakeQueues(),
-    problems: () => partitions.problems(),
+    problems: () => [...partitions.problems(), ...deadLetters.problems()],
     prepareStop: () => partitions.copyProgress(),
     stopServing: () => {
       partitions.close();

@@ -47,8 +47,6 @@ const DEFAULTS: ShareGroupSettings = {
   rateMs: 1000,
   retryBackoffMaxMs: 3_600_000,
   hasKeyOrder: false,
-  deadLetterTopic: 'dlq.t',
-  copiesDeadLetters: false,
 };
 
 export interface Job {

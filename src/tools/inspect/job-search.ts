@@ -8,7 +8,7 @@ import { checked } from '../../client/base/arguments.ts';
 import { type HeaderDeserializer, lenientString } from '../../client/base/serializers.ts';
 import type { Cluster } from '../../client/cluster/cluster.ts';
 import { OUTAGE_REMEDY } from '../../client/cluster/silent-brokers.ts';
-import { type FoundDeadLetter, findDeadLetters } from '../../client/queue/admin/dead-letters.ts';
+import { type DeadJob, findDeadLetters } from '../../client/queue/admin/dead-letters.ts';
 import { redriveDeadLetters } from '../../client/queue/admin/redrive.ts';
 import { cancelJob, checkListOptions, getJob, listJobs, retryJob } from '../../client/queue/job-lookup.ts';
 import { shortText } from '../../client/queue/job-record.ts';
@@ -27,7 +27,7 @@ import {
 import type { RecordHeader } from '../../common/records/reader.ts';
 import { jobNotFound, requireQueue } from './jobs.ts';
 
-type JobDeadLetter = FoundDeadLetter['letter'];
+type JobDeadLetter = DeadJob['letter'];
 
 export interface NamedQueue {
   readonly cluster: Cluster;
@@ -167,7 +167,7 @@ async function deadLettersOf(
   { cluster, topic, group }: NamedQueue,
   ids: readonly string[],
   isWanted: (deadLetter: JobDeadLetter) => boolean,
-): Promise<ReadonlyMap<string, FoundDeadLetter>> {
+): Promise<ReadonlyMap<string, DeadJob>> {
   if (ids.length === 0) return new Map();
   try {
     return await findDeadLetters(cluster, group, {
@@ -299,7 +299,7 @@ function toStored({ value, ...job }: JobInfo<ReturnType<typeof WITH_HEADERS.dese
   return { ...job, value: value?.bytes, headers: value?.headers ?? [] };
 }
 
-function jobOfDeadLetter({ letter, value, headers }: FoundDeadLetter): StoredJob {
+function jobOfDeadLetter({ letter, value, headers }: DeadJob): StoredJob {
   const header = (name: string) => headers.findLast(({ key }) => key === name)?.value?.toString();
   const attempts = letter.deliveryCount ?? 0;
   return {

@@ -105,7 +105,12 @@ async function deliveries(pair: BrokerPair): Promise<void> {
 
 async function limits(pair: BrokerPair): Promise<void> {
   const name = 'share-limits';
-  await createQueue(pair, name, 2, { 'share.delivery.count.limit': '2', 'share.record.lock.duration.ms': '20000' });
+  await createQueue(pair, name, 2, {
+    'share.delivery.count.limit': '2',
+    'share.record.lock.duration.ms': '20000',
+    // Otherwise, only Sluice would create a dead-letter topic.
+    'errors.deadletterqueue.topic.name': '',
+  });
   const member = new Member(pair, name, 'member');
   const strict = { shareAcquireMode: RECORD_LIMIT_MODE, maxRecords: 2 };
   await member.fetch('a strict limit', strict);

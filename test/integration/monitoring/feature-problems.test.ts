@@ -29,7 +29,9 @@ async function start(dataDirectory?: string) {
     /** With this group, a plain topic does not become a queue. */
     async runJob(topic = 'jobs'): Promise<void> {
       const stop = new AbortController();
-      await client.queue<string>(topic, { groupId: 'workers' }).process(() => stop.abort(), { signal: stop.signal });
+      await client
+        .queue<string>(topic, { groupId: 'workers', plainTopic: true })
+        .process(() => stop.abort(), { signal: stop.signal });
     },
     async [Symbol.asyncDispose]() {
       await client.close();

@@ -56,6 +56,7 @@ const READS: readonly (readonly [line: string, needs: readonly Permission[], sho
   ['queues result failing finished --wait 5s', ['topicRead'], /42/],
   ['queues schedules failing', ['topicRead'], /daily/],
   ['queues dead-letters failing', ['topicRead'], /broken/],
+  ['groups dead-letters failing', ['topicRead'], /broken/],
   ['queues jobs failing --state dead', ['topicRead'], /broken/],
   ['queues job failing 0-0', ['topicRead'], /broken/],
   ['queues dead-letters failing --topic dlq.failing', ['topicRead'], /broken/],

@@ -76,6 +76,29 @@ test('the queue client works with Apache Kafka, and rejects Sluice-only features
     assert.deepEqual((await described())?.partitions, []);
   });
 
+  await context.test(
+    "a consumer's dead letters do not expire, and neither does the progress of their redrive",
+    async () => {
+      await using client = new Client({ brokers, logger: { warn: () => undefined } });
+      const admin = client.admin();
+      await client.producer().send({ topic: 'orders', value: 'lamp' });
+      const consumer = client.consumer({ groupId: 'shipping', topics: ['orders'], until: 'end' });
+      await consumer.run(() => assert.fail('no stock'), { retries: 0, deadLetterTopic: 'failed' });
+      await consumer.close();
+      const [topic] = await admin.describeConfigs([{ type: 'topic', name: 'failed', options: ['retention.ms'] }]);
+      assert.equal(topic!.ok && topic.entries[0]!.value, '-1');
+      assert.equal((await admin.listDeadLetters('shipping', { topic: 'failed' })).letters[0]?.reason, 'no stock');
+      for (const count of [1, 0])
+        assert.equal((await admin.redriveDeadLetters({ group: 'shipping', topic: 'failed' })).sent, count);
+      // Only version 1 of the stored value has an expiry time, which comes last.
+      let stored: Buffer | undefined;
+      for await (const { key, value } of client.consumer({ topics: ['__consumer_offsets'], until: 'end' }))
+        if (key?.includes('shipping.redrive') && key.includes('failed')) stored = value!;
+      assert.equal(stored!.readInt16BE(0), 1);
+      assert.ok(new Date(Number(stored!.readBigInt64BE(stored!.length - 8))).getFullYear() > 2100);
+    },
+  );
+
   await context.test('options that require a Sluice broker fail with an error that names them', async () => {
     await using client = new Client({ brokers });
     const needs = (option: string) => ({ code: 'NEEDS_SLUICE', message: new RegExp(`^${option} requires Sluice`) });

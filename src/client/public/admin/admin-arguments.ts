@@ -202,5 +202,12 @@ const deadLetterPosition = fields<DeadLetterPosition>(
 const deadLetterPositions: Check = (value, name) => listOf(deadLetterPosition)(value, name);
 export const redriveRequest = fields<RedriveRequest>(
   { group: text },
-  { topic: text, from: text, records: deadLetterPositions, signal: abortSignal, onProgress: callback },
+  {
+    topic: text,
+    to: either('a topic, or a list of topics', text, listOf(text)),
+    from: text,
+    records: deadLetterPositions,
+    signal: abortSignal,
+    onProgress: callback,
+  },
 );

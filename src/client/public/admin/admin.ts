@@ -652,7 +652,7 @@ export class Admin implements MirrorAdmin {
     return describeQueue(this.#cluster, checked('id', id, text), check.callSettings(settings));
   }
 
-  /** The newest dead letters of a share group. */
+  /** The newest dead letters of a queue, share group or consumer group. */
   async listDeadLetters(id: string, settings?: ListDeadLettersSettings): Promise<DeadLetterList> {
     const { listDeadLetters } = await import('../../queue/admin/dead-letters.ts');
     return listDeadLetters(this.#cluster, checked('id', id, text), check.listDeadLettersSettings(settings));
@@ -685,7 +685,7 @@ export class Admin implements MirrorAdmin {
   }
 
   /**
-   * Resends a share group's dead letters to their original topics. Each call resumes where the previous call stopped.
+   * Resends a group's dead letters to their original topics. Each call resumes where the previous call stopped.
    *
    * @example
    * ```ts

@@ -1,10 +1,10 @@
-/** Counts and reads the dead letters of a share group. See redrive.ts for redriving them. */
+/** Counts and reads the dead letters of a group. See redrive.ts for redriving them. */
 import { unpooled } from '../../../common/base/bytes/unpooled.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../../common/base/units.ts';
 import { MAX_STACK_LENGTH } from '../../../common/protocol/apis/delivery-failure.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
-import { type DeadLetterContent, parseDeadLetter } from '../../../common/records/dead-letter.ts';
+import type { DeadLetterContent } from '../../../common/records/dead-letter.ts';
 import { jobIdOf } from '../../../common/records/job-headers.ts';
 import type { RecordHeader, RecordView } from '../../../common/records/reader.ts';
 import {
@@ -21,11 +21,13 @@ import { brokerError } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { listOffsetsAt } from '../../cluster/list-offsets.ts';
 import { PartitionReader } from '../../consumer/fetching/reader.ts';
-import { deadLetterTopicOf, isOfQueue, MAX_OTHER_QUEUES } from './redrive.ts';
+import { deadLetterTopicOf } from './dead-letter-topic.ts';
+import { isOfQueue, readDeadLetter } from './found-dead-letter.ts';
+import { MAX_OTHER_QUEUES } from './redrive.ts';
 import { type RedriveProgress, redriveGroupOf, validProgress } from './redrive-progress.ts';
 
 export interface ListDeadLettersSettings extends CallSettings {
-  /** The dead-letter topic. Default: the topic configured for the group. */
+  /** The dead-letter topic, which is required for a consumer group. Default: the topic of the share group. */
   readonly topic?: string;
   /** The maximum number of dead letters to return. Default 100, at most 1000. */
   readonly limit?: number;
@@ -46,7 +48,7 @@ export interface ListedDeadLetter {
   /** The location of the failed record. */
   readonly source: TopicPartition & { readonly offset: bigint };
   readonly deliveryCount: number | null;
-  /** The failure reason given by the worker or, if there is none, by the broker. */
+  /** The failure reason given by the worker or consumer or, if there is none, by the broker. */
   readonly reason: string | null;
   /** The stack trace of the last failure, if the worker of a queue reported one. */
   readonly stack: string | null;
@@ -145,7 +147,7 @@ async function withKnownIds(cluster: Cluster, group: string, letters: ListedDead
   return letters;
 }
 
-export interface FoundDeadLetter {
+export interface DeadJob {
   readonly letter: ListedDeadLetter;
   readonly value: Buffer | null;
   readonly headers: readonly RecordHeader[];
@@ -168,12 +170,12 @@ export async function findDeadLetters(
   cluster: Cluster,
   group: string,
   { ids, where, topic: named }: WantedDeadLetters,
-): Promise<Map<string, FoundDeadLetter>> {
+): Promise<Map<string, DeadJob>> {
   const topic = named ?? (await deadLetterTopicOf(cluster, group, undefined));
   const { results, unavailable } = await extentsOf(cluster, group, topic);
   if (unavailable.length > 0) throw incompleteResult(unavailable);
   const wanted = new Set(ids);
-  const found = new Map<string, FoundDeadLetter>();
+  const found = new Map<string, DeadJob>();
   for (const extent of results) {
     const seen = new Set<string>();
     const onLetter: DeadLetterListener = (letter, record) => {
@@ -213,9 +215,9 @@ export async function otherQueuesIn(
       whenOutOfRange: 'earliest',
       maxWaitMs: 0,
     });
-    for await (const { headers } of reader) {
-      const letter = parseDeadLetter(headers);
-      if (letter !== undefined && isOfQueue(letter) && letter.group !== group) names.add(letter.group);
+    for await (const record of reader) {
+      const found = readDeadLetter(record, group);
+      if (found !== undefined && isOfQueue(found) && found.letter.group !== group) names.add(found.letter.group);
     }
   }
   const found: string[] = [];
@@ -309,7 +311,7 @@ async function* pagesFromEnd(cluster: Cluster, extent: Extent, { group, limit, a
 }
 
 function listed(record: RecordView, group: string, { partition, progress }: Extent): ListedDeadLetter[] {
-  const letter = parseDeadLetter(record.headers);
+  const letter = readDeadLetter(record, group)?.letter;
   if (letter?.group !== group) return [];
   const text = (bytes: Buffer | null) => bytes?.toString('utf8', 0, MAX_TEXT_BYTES) ?? null;
   return [

@@ -2,7 +2,7 @@
  * Fetches share group partitions from coordinators and job counts from leaders, without waiting for brokers that are
  * down.
  */
-import { SluiceError } from '../../../common/base/errors.ts';
+import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { describeShareGroupOffsets } from '../../../common/protocol/apis/describe-share-group-offsets.ts';
 import {
@@ -49,6 +49,17 @@ export function sharePartitionsOf(cluster: Cluster, groupId: string): Promise<Na
   );
 }
 
+/** Empty for a consumer group, and on a cluster without share groups. */
+export function sharePartitionsIfAny(
+  cluster: Cluster,
+  groupId: string,
+  signal: AbortSignal | undefined,
+): Promise<NamedSharePartition[]> {
+  return cluster
+    .retrying(signal, () => sharePartitionsOf(cluster, groupId))
+    .catch(recoverWith([], 'GROUP_ID_NOT_FOUND', 'UNSUPPORTED_VERSION'));
+}
+
 /**
  * Returns false only if the coordinator confirms it, so that an operator can pause a queue during a coordinator outage.
  */
@@ -57,6 +68,19 @@ export function mayReadTopic(cluster: Cluster, groupId: string, topic: string): 
     (partitions) => partitions.some((each) => each.topic === topic),
     (error: unknown) => !(error instanceof SluiceError && error.code === 'GROUP_ID_NOT_FOUND'),
   );
+}
+
+/** Whether the group has a start offset in any partition of the topic. A partition whose state is unavailable may have one. */
+export async function hasPosition(
+  cluster: Cluster,
+  groupId: string,
+  topic: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const positions = await withCoordinator(cluster, groupId, { signal }, (connection) =>
+    readPositions(connection, groupId, undefined),
+  ).catch(recoverWith([], 'GROUP_ID_NOT_FOUND'));
+  return positions.some((each) => each.topic === topic && (each.startOffset >= 0 || each.error !== undefined));
 }
 
 async function listPartitions(connection: BrokerConnection, groupId: string): Promise<readonly TopicPartition[]> {

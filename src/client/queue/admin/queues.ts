@@ -12,6 +12,7 @@ import type { CallSettings } from '../../admin/topics.ts';
 import { unlessAborted } from '../../base/abort.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { QueueOptions, RateLimit } from '../queue.ts';
+import { findDeadLetterTopic } from './dead-letter-topic.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import {
   type CountedPartition,
@@ -21,7 +22,7 @@ import {
   storedPositions,
 } from './queue-counts.ts';
 
-export type CreateQueueOptions = Omit<QueueOptions<unknown>, 'value' | 'setup' | 'producer'>;
+export type CreateQueueOptions = Omit<QueueOptions<unknown>, 'value' | 'setup' | 'plainTopic' | 'producer'>;
 
 export interface JobCounts {
   /**
@@ -208,7 +209,12 @@ async function readSettings(cluster: Cluster, id: string): Promise<Settings & { 
     const rateLimit = max > 0 ? { max, perMs: Number(configs.get('sluice.queue.rate.ms')) } : null;
     settings = { isPaused: configs.get('sluice.queue.paused') === 'true', rateLimit, deadLetterTopic, dead: null };
     if (deadLetterTopic !== null) return { ...settings, dead: await countDeadLetters(cluster, id, deadLetterTopic) };
-    return { ...settings, note: 'Without a dead-letter topic, permanently failed jobs are dropped.' };
+    const found = await findDeadLetterTopic(cluster, id);
+    if (found === undefined)
+      return { ...settings, note: 'Without a dead-letter topic, permanently failed jobs are dropped.' };
+    const note = `Jobs that reach the delivery limit are kept in ${found.name}, but rejected jobs are dropped.`;
+    if (found.isMissing) return { ...settings, note };
+    return { ...settings, deadLetterTopic: found.name, dead: await countDeadLetters(cluster, id, found.name), note };
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
     return { ...settings, note: `The dead letters cannot be counted: ${error.message}` };

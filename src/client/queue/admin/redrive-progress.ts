@@ -1,11 +1,11 @@
 /**
  * Tracks which dead letters in one partition have been redriven. Progress is stored as a consumer group's committed
  * offset. The offset is where the next full redrive starts, and the metadata lists later dead letters that were
- * redriven individually, plus the page in progress. The leader epoch detects whether the log has been truncated since.
+ * redriven individually or beyond a refused one, plus the page in progress. The leader epoch detects whether the log has been truncated since.
  */
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { LeaderEpoch, Offset, Timestamp, TopicPartition } from '../../../common/base/units.ts';
-import { REDRIVE_SUFFIX } from '../../../common/config-names/queues.ts';
+import { REDRIVE_MARK, REDRIVE_SUFFIX } from '../../../common/config-names/queues.ts';
 import { commitGroupOffsets, type GroupOffset, groupOffsets } from '../../admin/groups.ts';
 import { allOrThrow } from '../../admin/outcome.ts';
 import { offsetsForLeaderEpochs } from '../../admin/partitions.ts';
@@ -13,6 +13,7 @@ import type { Cluster } from '../../cluster/cluster.ts';
 
 /** Kafka's default for offset.metadata.max.bytes. */
 const MAX_METADATA_LENGTH = 4096;
+const CENTURY_MS = 100 * 365 * 86_400_000;
 
 type Range = readonly [first: Offset, last: Offset];
 
@@ -30,9 +31,16 @@ const DIGITS = 'abcdefghij';
 const OPEN_PAGE = /<([a-j]+ [a-j]+ [a-j]+)>/;
 const MAX_OPEN_PAGE_LENGTH = 52;
 
+/** The offsets that a full redrive has passed. `pending` ascends. */
+interface HandledPage {
+  readonly first: Offset;
+  readonly last: Offset;
+  readonly pending: readonly Offset[];
+}
+
 type Committed = Pick<GroupOffset, 'offset' | 'metadata'>;
 
-/** The consumer group that stores a share group's redrive progress. */
+/** The consumer group that stores a group's redrive progress. */
 export function redriveGroupOf(group: string): string {
   return `${group}${REDRIVE_SUFFIX}`;
 }
@@ -89,7 +97,7 @@ export class RedriveProgress {
   }
 
   hasRoomFor(offsets: readonly Offset[]): boolean {
-    return textOf(this.#with(offsets)).length + MAX_OPEN_PAGE_LENGTH <= MAX_METADATA_LENGTH;
+    return fits(this.#with(offsets));
   }
 
   /** Throws if these offsets do not fit in the stored progress, because a later redrive would then send them again. */
@@ -102,6 +110,24 @@ export class RedriveProgress {
 
   addSentAlone(offsets: readonly Offset[]): void {
     this.#sentAlone = this.#with(offsets);
+  }
+
+  /** Throws if the pending dead letters would split the progress into too many ranges to store. */
+  checkRoomForPage(page: HandledPage): void {
+    const { ranges } = advanced(this.nextOffset, [...this.#sentAlone, ...rangesOf(page)]);
+    if (fits(ranges) || textOf(ranges).length <= textOf(this.#sentAlone).length) return;
+    throw new SluiceError(
+      'OFFSET_METADATA_TOO_LARGE',
+      'redrive stopped because too many refused dead letters are pending',
+      {
+        remedy:
+          'Allow their topics with --to, or delete them with "sluice topics delete-records". A dry run shows why they are refused.',
+      },
+    );
+  }
+
+  addPage(page: HandledPage): void {
+    this.#sentAlone = merged([...this.#sentAlone, ...rangesOf(page)]);
   }
 
   #with(offsets: readonly Offset[]): Range[] {
@@ -120,20 +146,40 @@ export class RedriveProgress {
         remedy: 'Run only one redrive at a time. The last page of up to 200 dead letters may have been sent twice.',
       });
     }
-    for (const [first, last] of this.#sentAlone) {
-      if (first <= this.nextOffset) this.nextOffset = Math.max(this.nextOffset, last + 1);
-    }
-    this.#sentAlone = this.#with([]);
+    ({ nextOffset: this.nextOffset, ranges: this.#sentAlone } = advanced(this.nextOffset, this.#sentAlone));
+    const openPage = this.openPage && this.hasRoomFor([]) ? formatOpenPage(this.openPage) : '';
     const committed = {
       topic,
       partition,
       committedLeaderEpoch: leaderEpoch,
       offset: this.nextOffset,
-      metadata: textOf(this.#sentAlone) + (this.openPage && this.hasRoomFor([]) ? formatOpenPage(this.openPage) : ''),
+      metadata: REDRIVE_MARK + textOf(this.#sentAlone) + openPage,
     };
-    allOrThrow(await commitGroupOffsets(cluster, redriveGroupOf(group), [committed]));
+    allOrThrow(await commitGroupOffsets(cluster, redriveGroupOf(group), [committed], { kafkaRetentionMs: CENTURY_MS }));
     this.#committed = { offset: BigInt(committed.offset), metadata: committed.metadata };
   }
+}
+
+function fits(ranges: readonly Range[]): boolean {
+  return REDRIVE_MARK.length + textOf(ranges).length + MAX_OPEN_PAGE_LENGTH <= MAX_METADATA_LENGTH;
+}
+
+/** Moves `offset` past the ranges that adjoin it, and returns the others. */
+function advanced(offset: Offset, all: readonly Range[]): { nextOffset: Offset; ranges: Range[] } {
+  let nextOffset = offset;
+  const ranges: Range[] = [];
+  for (const range of merged(all)) {
+    if (range[0] > nextOffset) ranges.push(range);
+    else nextOffset = Math.max(nextOffset, range[1] + 1);
+  }
+  return { nextOffset, ranges };
+}
+
+function rangesOf({ first, last, pending }: HandledPage): Range[] {
+  const starts = [first, ...pending.map((offset) => offset + 1)];
+  return starts
+    .map((start, at): Range => [start, (pending[at] ?? last + 1) - 1])
+    .filter(([start, end]) => start <= end);
 }
 
 function formatOpenPage({ first, last, timestamp }: OpenPage): string {

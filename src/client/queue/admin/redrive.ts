@@ -1,22 +1,27 @@
-/** Redrives a share group's dead letters to the partitions that the original records came from. */
+/** Redrives a group's dead letters to the partitions that the original records came from. */
 
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { exactTimestampOf } from '../../../common/base/exact-values.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../../common/base/units.ts';
-import { type DeadLetter, isKeptHeader, parseDeadLetter } from '../../../common/records/dead-letter.ts';
 import { retriedHeaders } from '../../../common/records/job-headers.ts';
 import type { RecordView } from '../../../common/records/reader.ts';
-import { describeConfigs } from '../../admin/configs.ts';
 import { groupOffsets } from '../../admin/groups.ts';
-import { allOrThrow } from '../../admin/outcome.ts';
 import { aborted } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { listOffsetsAt } from '../../cluster/list-offsets.ts';
 import { PartitionReader } from '../../consumer/fetching/reader.ts';
 import { allowRecordsUpTo } from '../../producer/options.ts';
 import { ProducerCore } from '../../producer/producer-core.ts';
-import { sharePartitionsOf } from './queue-counts.ts';
+import { deadLetterTopicOf } from './dead-letter-topic.ts';
+import {
+  type FoundDeadLetter,
+  isOfQueue,
+  type RecordContent,
+  readDeadLetter,
+  withoutBrokerHeaders,
+} from './found-dead-letter.ts';
+import { RedriveDestinations } from './redrive-destinations.ts';
 import { type LogEnd, type RedriveProgress, redriveGroupOf, validProgress } from './redrive-progress.ts';
 import { WrittenRecords } from './written-records.ts';
 
@@ -27,10 +32,15 @@ export interface DeadLetterPosition {
 }
 
 export interface RedriveRequest {
-  /** The share group. Dead letters of other groups in the same topic are ignored. */
+  /** The queue's group, share group or consumer group. Dead letters of other groups in the same topic are ignored. */
   readonly group: string;
-  /** The dead-letter topic. Default: the topic configured for the group. */
+  /** The dead-letter topic, which is required for a consumer group. Default: the topic of the share group. */
   readonly topic?: string;
+  /**
+   * Allows records to return to these topics, although the group has no offsets there. It never changes where a record is
+   * sent.
+   */
+  readonly to?: string | readonly string[];
   /**
    * Redrives another queue's dead letters instead, for example when `group` was restored from that queue under a new
    * name. Progress is tracked on the source queue, so no dead letter is sent to both.
@@ -49,15 +59,13 @@ export interface RedriveRequest {
 export interface RedriveResult {
   readonly sent: number;
   readonly skippedCount: number;
-  /** The first 1000 dead letters that could not be sent. They remain in the topic and can be selected later. */
+  /**
+   * The first 1000 dead letters that could not be sent. They remain in the topic and can be selected later. Those whose
+   * destination is compacted, missing or needs `to` are also considered by the next redrive.
+   */
   readonly skipped: readonly { readonly partition: number; readonly offset: Offset; readonly reason: string }[];
   /** The names of up to 10 other queues whose dead letters were encountered, if any. Use `from` to redrive them. */
   readonly otherQueues?: readonly string[];
-}
-
-interface FoundDeadLetter {
-  readonly record: RecordView;
-  readonly letter: DeadLetter;
 }
 
 const MAX_PAGE_RECORDS = 200;
@@ -87,16 +95,7 @@ export async function redriveDeadLetters(
 ): Promise<RedriveResult> {
   const { group, from: owner = group, records, signal } = request;
   const topic = request.topic ?? (await deadLetterTopicOf(cluster, group, signal));
-  const sources = await cluster.retrying(signal, () => sharePartitionsOf(cluster, group));
-  if (sources.length === 0) {
-    throw new SluiceError(
-      'GROUP_ID_NOT_FOUND',
-      `share group ${group} does not consume any topic that this user may describe`,
-      {
-        remedy: 'Check the group name. If the group was deleted, start a worker first.',
-      },
-    );
-  }
+  const destinations = await RedriveDestinations.of(cluster, request);
   const { partitions } = await cluster.topic(topic, { signal });
   const allBounds = await boundsOf(
     cluster,
@@ -105,7 +104,7 @@ export async function redriveDeadLetters(
   );
   const committed = await groupOffsets(cluster, redriveGroupOf(owner), { signal });
   await using producer = new ProducerCore(cluster, PRODUCER_OPTIONS);
-  const redrive = new Redrive(cluster, producer, request, sources);
+  const redrive = new Redrive(cluster, producer, request, destinations);
   for (const bounds of allBounds) {
     const stored = committed.find((each) => each.topic === topic && each.partition === bounds.partition);
     const progress = await validProgress(cluster, stored, bounds, signal);
@@ -122,32 +121,6 @@ export async function redriveDeadLetters(
     if (partition >= partitions.length) redrive.skip(partition, Number(offset), 'the partition does not exist');
   }
   return redrive.result;
-}
-
-const TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
-
-/** Returns undefined if the group has no dead-letter topic configured. */
-export async function namedDeadLetterTopic(
-  cluster: Cluster,
-  name: string,
-  signal?: AbortSignal,
-): Promise<string | undefined> {
-  const [described] = allOrThrow(
-    await describeConfigs(cluster, [{ type: 'group', name, options: [TOPIC_CONFIG] }], { signal }),
-  );
-  return described!.entries[0]?.value || undefined;
-}
-
-export async function deadLetterTopicOf(
-  cluster: Cluster,
-  name: string,
-  signal: AbortSignal | undefined,
-): Promise<string> {
-  const topic = await namedDeadLetterTopic(cluster, name, signal);
-  if (topic) return topic;
-  throw new SluiceError('INVALID_CONFIG', `group ${name} has no dead-letter topic`, {
-    remedy: `Check the group name, or specify the topic explicitly. To enable dead letters, set the group config ${TOPIC_CONFIG}.`,
-  });
 }
 
 interface Bounds extends LogEnd {
@@ -178,13 +151,8 @@ class Redrive {
   readonly #request: RedriveRequest;
   /** The group that the dead letters belong to, and under which progress is stored. */
   readonly #owner: string;
-  /** For each topic, whether it is a queue. */
-  readonly #queues = new Map<string, boolean>();
+  readonly #destinations: RedriveDestinations;
   readonly #otherQueues = new Set<string>();
-  /**
-   * Records are sent only to the group's own partitions, because anyone who can write dead letters can name any topic.
-   */
-  readonly #sources: ReadonlySet<string>;
   readonly #sentRecords = new BoundedMap<string, true>(MAX_REMEMBERED);
   readonly #skipped: RedriveResult['skipped'][number][] = [];
   /** The timestamp of the current page's records, which is unique to each page. */
@@ -192,12 +160,12 @@ class Redrive {
   #sent = 0;
   #skippedCount = 0;
 
-  constructor(cluster: Cluster, producer: ProducerCore, request: RedriveRequest, sources: readonly TopicPartition[]) {
+  constructor(cluster: Cluster, producer: ProducerCore, request: RedriveRequest, destinations: RedriveDestinations) {
     this.#cluster = cluster;
     this.#producer = producer;
     this.#request = request;
     this.#owner = request.from ?? request.group;
-    this.#sources = new Set(sources.map(({ topic, partition }) => partitionName(topic, partition)));
+    this.#destinations = destinations;
   }
 
   get result(): RedriveResult {
@@ -216,7 +184,7 @@ class Redrive {
     const { group, signal } = this.#request;
     const written = new WrittenRecords(this.#cluster, openPage.timestamp, signal);
     const sent: Offset[] = [];
-    const visit = async (record: RecordView, found: FoundDeadLetter): Promise<void> => {
+    const visit = async (record: RecordContent, found: FoundDeadLetter): Promise<void> => {
       if (!(await written.take(found.letter, record))) return;
       sent.push(found.record.offset);
       this.#remember(found);
@@ -225,8 +193,10 @@ class Redrive {
     try {
       for await (const page of from < before ? pagesOf(this.#read(bounds, from, before)) : []) {
         const deadLetters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownDeadLetter(record)));
-        for (const ofSource of this.#bySource(deadLetters, new Map()))
-          await this.#visitRecords(ofSource, new Map(), visit);
+        for (const ofSource of bySource(deadLetters)) {
+          if (await this.#destinations.mayHaveReceived(ofSource[0]!.letter))
+            await this.#visitRecords(ofSource, new Map(), visit);
+        }
       }
     } catch (error) {
       if (!(error instanceof SluiceError && error.code === 'TOPIC_AUTHORIZATION_FAILED')) throw error;
@@ -237,18 +207,24 @@ class Redrive {
     await progress.save(this.#cluster, this.#owner, bounds);
     this.#cluster.log.warn(
       `A redrive of group ${group} was interrupted while sending dead letters ${bounds.partition}:${openPage.first} to ${bounds.partition}:${openPage.last}. ` +
-        `${sent.length} of them were found in the queue and will be skipped. The others may run twice if this user cannot read ` +
-        'the queue, if retention has deleted them from the queue, or if the queue uses LogAppendTime.',
+        `${sent.length} of them were found in their topic and will be skipped. The others may run twice if this user cannot read ` +
+        'that topic, if its retention has deleted them, or if it uses LogAppendTime.',
     );
   }
 
   async sendAll(bounds: Bounds, progress: RedriveProgress, end = bounds.end): Promise<void> {
-    const [from, before] = [Math.max(bounds.start, progress.nextOffset), Math.min(end, bounds.end)];
-    if (from >= before) return;
-    for await (const page of pagesOf(this.#read(bounds, from, before))) {
+    const before = Math.min(end, bounds.end);
+    let first = Math.max(bounds.start, progress.nextOffset);
+    if (first >= before) return;
+    progress.nextOffset = first;
+    for await (const page of pagesOf(this.#read(bounds, first, before))) {
       const deadLetters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownDeadLetter(record)));
-      await this.#send(bounds, progress, deadLetters);
-      progress.nextOffset = Math.max(progress.nextOffset, page.at(-1)!.offset + 1);
+      const { allowed, pending } = await this.#admit(bounds, deadLetters);
+      const handled = { first, last: page.at(-1)!.offset, pending };
+      progress.checkRoomForPage(handled);
+      await this.#send(bounds, progress, allowed);
+      progress.addPage(handled);
+      first = handled.last + 1;
       await this.#save(bounds, progress);
     }
   }
@@ -262,22 +238,37 @@ class Redrive {
     for await (const page of pagesOf(this.#readAt(bounds, offsets))) {
       const deadLetters = page.flatMap((record) => this.#ownDeadLetter(record));
       for (const { record } of deadLetters) missing.delete(record.offset);
-      progress.addSentAlone(await this.#send(bounds, progress, deadLetters));
+      const { allowed } = await this.#admit(bounds, deadLetters);
+      progress.addSentAlone(await this.#send(bounds, progress, allowed));
       await this.#save(bounds, progress);
     }
     for (const offset of missing) this.skip(bounds.partition, offset, 'the group has no dead letter at this offset');
   }
 
   #ownDeadLetter(record: RecordView): FoundDeadLetter[] {
-    const letter = parseDeadLetter(record.headers);
-    if (letter === undefined) return [];
+    const found = readDeadLetter(record, this.#owner);
+    if (found === undefined) return [];
+    const { letter } = found;
     if (letter.group === this.#owner) {
       // A restore under a new name renames both the topic and the group, and keeps the partitions and offsets.
-      return [{ record, letter: isOfQueue(letter) ? { ...letter, topic: this.#request.group } : letter }];
+      return [isOfQueue(found) ? { ...found, letter: { ...letter, topic: this.#request.group } } : found];
     }
-    const isOther = isOfQueue(letter) && letter.group !== this.#request.group;
+    const isOther = isOfQueue(found) && letter.group !== this.#request.group;
     if (isOther && this.#otherQueues.size < MAX_OTHER_QUEUES) this.#otherQueues.add(letter.group);
     return [];
+  }
+
+  /** Skips the dead letters whose destination is refused. `pending` has the offsets of those that must stay unhandled. */
+  async #admit({ partition }: Bounds, deadLetters: readonly FoundDeadLetter[]) {
+    const allowed: FoundDeadLetter[] = [];
+    const pending: Offset[] = [];
+    for (const found of deadLetters) {
+      const refusal = await this.#destinations.refusalOf(found.letter);
+      if (refusal === undefined) allowed.push(found);
+      else this.skip(partition, found.record.offset, refusal.reason);
+      if (refusal?.staysPending) pending.push(found.record.offset);
+    }
+    return { allowed, pending };
   }
 
   async #save(at: Bounds, progress: RedriveProgress): Promise<void> {
@@ -298,12 +289,14 @@ class Redrive {
     // Save first, so that nothing is sent if the user is not authorized to store progress.
     await progress.save(this.#cluster, this.#owner, bounds);
     const problems = new Map<Offset, string>();
-    const sendOne = async ({ key, value, headers }: RecordView, { record, letter }: FoundDeadLetter): Promise<void> => {
+    const queues = new Set<string>();
+    const sendOne = async ({ key, value, headers }: RecordContent, found: FoundDeadLetter): Promise<void> => {
+      const { record, letter } = found;
       const { topic, partition } = letter;
+      // On a queue, add the header that preserves the job's ID.
+      const isJob = !found.isOfConsumer && queues.has(topic);
       try {
-        const kept = headers.filter(isKeptHeader);
-        // On a queue, add the header that preserves the job's ID.
-        const sent = this.#queues.get(topic) ? retriedHeaders(kept, letter.offset) : kept;
+        const sent = isJob ? retriedHeaders(headers, letter.offset) : headers;
         await this.#producer.send({ topic, partition, timestamp, key, value, headers: sent });
         this.#sent++;
       } catch (error) {
@@ -311,32 +304,14 @@ class Redrive {
         problems.set(record.offset, error.message);
       }
     };
-    for (const ofSource of this.#bySource(deadLetters, problems)) {
-      await this.#lookUpQueue(ofSource[0]!.letter.topic);
+    for (const ofSource of bySource(deadLetters)) {
+      const { topic } = ofSource[0]!.letter;
+      if (await this.#destinations.isQueue(topic)) queues.add(topic);
       const unsent = ofSource.filter((found) => this.#remember(found));
       await this.#visitRecords(unsent, problems, sendOne);
     }
     for (const [offset, reason] of problems) this.skip(bounds.partition, offset, reason);
     return offsets.filter((offset) => !problems.has(offset));
-  }
-
-  async #lookUpQueue(topic: string): Promise<void> {
-    if (this.#queues.has(topic)) return;
-    const { checkQueue } = await import('../queue-definition.ts');
-    const definition = { topic, creates: false, adopts: false, topicConfigs: [], groupConfigs: [] };
-    const checking = checkQueue(this.#cluster, definition, this.#request.signal ?? this.#cluster.closing);
-    // If the topic is missing or access is denied, the send reports the error.
-    this.#queues.set(topic, (await checking.catch(() => undefined))?.whyNot === null);
-  }
-
-  #bySource(deadLetters: readonly FoundDeadLetter[], problems: Map<Offset, string>): Iterable<FoundDeadLetter[]> {
-    const bySource = new Map<string, FoundDeadLetter[]>();
-    for (const found of deadLetters) {
-      const source = partitionName(found.letter.topic, found.letter.partition);
-      if (this.#sources.has(source)) bySource.getOrInsert(source, []).push(found);
-      else problems.set(found.record.offset, `the group does not read ${source}`);
-    }
-    return bySource.values();
   }
 
   /** Returns false if this redrive has already seen a dead letter for the same record. */
@@ -351,18 +326,18 @@ class Redrive {
   async #visitRecords(
     deadLetters: readonly FoundDeadLetter[],
     problems: Map<Offset, string>,
-    visit: (record: RecordView, found: FoundDeadLetter) => Promise<void>,
+    visit: (record: RecordContent, found: FoundDeadLetter) => Promise<void>,
   ): Promise<void> {
-    await Promise.all(deadLetters.filter(hasContent).map((found) => visit(found.record, found)));
-    const references = new Map(
-      deadLetters.filter((found) => !hasContent(found)).map((found) => [found.letter.offset, found]),
-    );
+    await Promise.all(deadLetters.map((found) => found.copy && visit(found.copy, found)));
+    const references = new Map(deadLetters.filter(({ copy }) => !copy).map((found) => [found.letter.offset, found]));
     if (references.size === 0) return;
     const { topic, partition } = deadLetters[0]!.letter;
     const [bounds] = await boundsOf(this.#cluster, [{ topic, partition }]);
     for await (const page of pagesOf(this.#readAt(bounds!, [...references.keys()]))) {
       const originals = page.filter((original) => isOriginalOf(original, references.get(original.offset)!));
-      await Promise.all(originals.map((original) => visit(original, references.get(original.offset)!)));
+      await Promise.all(
+        originals.map((original) => visit(withoutBrokerHeaders(original), references.get(original.offset)!)),
+      );
       for (const { offset } of originals) references.delete(offset);
     }
     for (const { record, letter } of references.values()) {
@@ -399,14 +374,8 @@ class Redrive {
   }
 }
 
-/** A queue's default group has the same name as its topic. */
-export function isOfQueue({ group, topic }: DeadLetter): boolean {
-  return group === topic;
-}
-
-/** Apache Kafka does not indicate whether it copied the record, so that is inferred from the key and value. */
-function hasContent({ record, letter }: FoundDeadLetter): boolean {
-  return letter.content === undefined ? record.key !== null || record.value !== null : letter.content === 'copied';
+function bySource(deadLetters: readonly FoundDeadLetter[]): Iterable<FoundDeadLetter[]> {
+  return Map.groupBy(deadLetters, ({ letter }) => partitionName(letter.topic, letter.partition)).values();
 }
 
 /** Compares timestamps, because a recreated topic has different records at the same offsets. */

@@ -7,9 +7,9 @@ import { createHash } from 'node:crypto';
 import { partitionName, type Timestamp, type TopicPartition } from '../../../common/base/units.ts';
 import { isKeptHeader } from '../../../common/records/dead-letter.ts';
 import { JOB_RETRIED_HEADER } from '../../../common/records/job-headers.ts';
-import type { RecordView } from '../../../common/records/reader.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { PartitionReader } from '../../consumer/fetching/reader.ts';
+import type { RecordContent } from './found-dead-letter.ts';
 
 /** The search stops at a record that is this much newer. By default, brokers accept timestamps up to an hour ahead. */
 const MAX_SEARCH_MS = 2 * 3_600_000;
@@ -28,7 +28,7 @@ export class WrittenRecords {
   }
 
   /** Whether the partition has a matching record. Each record matches once, because jobs can have identical content. */
-  async take({ topic, partition }: TopicPartition, record: RecordView): Promise<boolean> {
+  async take({ topic, partition }: TopicPartition, record: RecordContent): Promise<boolean> {
     const counts = await this.#counts.getOrInsertComputed(partitionName(topic, partition), () =>
       this.#count({ topic, partition }),
     );
@@ -60,7 +60,7 @@ export class WrittenRecords {
   }
 }
 
-function digestOf({ key, value, headers }: RecordView): string {
+function digestOf({ key, value, headers }: RecordContent): string {
   const hash = createHash('sha256');
   const own = headers.filter((header) => isKeptHeader(header) && header.key !== JOB_RETRIED_HEADER);
   for (const part of [key, value, ...own.flatMap((header) => [header.key, header.value])])

@@ -36,6 +36,8 @@ const response = message('SluiceDefineQueueResponse', '0', '0+', {
   deadLetterPrefix: string('0+', { default: '' }),
   /** With `validateOnly`: the current time of a test cluster, which tests can advance. -1 for any other cluster. */
   movableTimeMs: int64('0+', { tag: 0, default: -1 }),
+  /** With `validateOnly`: an administrator could convert the topic, and until then retention can delete its jobs. */
+  needsConversion: bool('0+', { tag: 1, default: false }),
 });
 
 export const sluiceDefineQueue = api({ key: 0x5360, name: 'SluiceDefineQueue', request, response });

@@ -5,7 +5,7 @@ import { bool, int, list, string } from '../option.ts';
 export const shareGroupOptions = {
   'errors.deadletterqueue.auto.create.topics.enable': bool(
     { default: false, mode: 'cluster-wide' },
-    "Whether the broker automatically creates a share group's dead-letter topic.",
+    'Whether the broker automatically creates a dead-letter topic that a share group names. The default topic, dlq.GROUP, is created unless this is explicitly false.',
   ),
   'errors.deadletterqueue.topic.name.prefix': string(
     { default: 'dlq.', mode: 'cluster-wide' },

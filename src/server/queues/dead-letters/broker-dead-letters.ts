@@ -1,20 +1,27 @@
-import { SluiceError } from '../../../common/base/errors.ts';
 import { limitLines, suppressRepeats } from '../../../common/base/logging/limited-logger.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { Semaphore } from '../../../common/base/scheduling/semaphore.ts';
-import { NEW_DEAD_LETTER_TOPIC_CONFIGS } from '../../../common/config-names/queues.ts';
+import {
+  COPY_RECORD_CONFIG,
+  DEAD_LETTER_TOPIC_CONFIG,
+  defaultDeadLetterTopic,
+  NEW_DEAD_LETTER_TOPIC_CONFIGS,
+} from '../../../common/config-names/queues.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { plainGroupValue } from '../../config/group-config.ts';
+import { resolveTopicConfig } from '../../config/topic-config.ts';
 import { type CreateTopics, newTopic } from '../../controller/internal-topics.ts';
-import { configsOf, RESOURCE_TYPE } from '../../metadata/image.ts';
+import { configsOf, RESOURCE_TYPE, topicConfigsOf } from '../../metadata/image.ts';
 import { SHARE_VERSION_FEATURE } from '../../metadata/records.ts';
 import { Leaders, type LeadersDependencies } from '../../replication/routing/leaders.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
-import { findTarget } from './dead-letter-target.ts';
+import type { Problem } from '../../system/problem.ts';
+import { findTarget, type WriteFailure } from './dead-letter-target.ts';
 import { type DeadLetterSettings, RetryingWriter, type WriterDependencies } from './dead-letter-writer.ts';
-import type { DeadLetters, DeadLetterWriter } from './dead-letters.ts';
+import type { DeadLetters, DeadLetterWriter, DeadRange } from './dead-letters.ts';
+import { DiscardedRecords } from './discarded-records.ts';
 
 export interface DeadLetterDependencies extends LeadersDependencies {
   readonly random: Random;
@@ -29,6 +36,16 @@ const DEAD_LETTER_LEVEL = 2;
 const MAX_CONCURRENT_WRITES = 8;
 /** A write that times out is retried, which may leave duplicates in the dead-letter topic. */
 const COMMIT_TIMEOUT_MS = 20_000;
+/** Replicas are placed on brokers that are down too, so an outage causes none of these errors. */
+const FORBIDDEN_CREATION: ReadonlySet<number> = new Set([
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  ErrorCode.POLICY_VIOLATION,
+  ErrorCode.INVALID_TOPIC_EXCEPTION,
+  ErrorCode.INVALID_CONFIG,
+  ErrorCode.INVALID_PARTITIONS,
+  ErrorCode.INVALID_REPLICATION_FACTOR,
+]);
 
 export class BrokerDeadLetters implements DeadLetters {
   readonly #dependencies: DeadLetterDependencies;
@@ -46,36 +63,60 @@ export class BrokerDeadLetters implements DeadLetters {
       random,
       logger: suppressRepeats(limitLines(logger, clock), clock),
       signal: this.#stopped.signal,
-      settingsOf: (groupId) => this.#settingsOf(groupId),
-      findTarget: (topic, sourcePartition) => findTarget(image(), config(), { topic, sourcePartition }),
+      discarded: new DiscardedRecords(clock),
+      settingsOf: (groupId, sourceTopic) => this.#settingsOf(groupId, sourceTopic),
+      findTarget: (topic, source) => findTarget(image(), config(), topic, source),
       createTopic: (topic) => this.#createTopic(topic),
       inTurn: (work) => this.#writes.run(work),
       produce: (target, batch) => leaders.append(target, batch),
     };
   }
 
-  isEnabled(groupId: string): boolean {
-    return this.#settingsOf(groupId) !== undefined;
+  isEnabled(groupId: string, cause: DeadRange['cause']): boolean {
+    const name = this.#storedName(groupId);
+    return name === undefined ? cause === 'delivery-limit' : name !== '';
   }
 
   open(groupId: string, source: ServedPartition): DeadLetterWriter {
     return new RetryingWriter(groupId, source, this.#forWriters);
   }
 
+  problems(): Iterable<Problem> {
+    return this.#forWriters.discarded.problems();
+  }
+
   close(): void {
     this.#stopped.abort();
   }
 
-  #settingsOf(groupId: string): DeadLetterSettings | undefined {
+  /** Empty if the group has no dead letters, and undefined if it uses the default topic. */
+  #storedName(groupId: string): string | undefined {
     const image = this.#dependencies.image();
-    if ((image.features.get(SHARE_VERSION_FEATURE) ?? 0) < DEAD_LETTER_LEVEL) return undefined;
+    if ((image.features.get(SHARE_VERSION_FEATURE) ?? 0) < DEAD_LETTER_LEVEL) return '';
     const own = configsOf(image, RESOURCE_TYPE.GROUP, groupId);
-    const topic = plainGroupValue(own, 'errors.deadletterqueue.topic.name');
-    if (!topic) return undefined;
-    return { topic, copiesRecords: plainGroupValue(own, 'errors.deadletterqueue.copy.record.enable') };
+    return own.has(DEAD_LETTER_TOPIC_CONFIG) ? plainGroupValue(own, DEAD_LETTER_TOPIC_CONFIG) : undefined;
   }
 
-  async #createTopic(name: string): Promise<void> {
+  #settingsOf(groupId: string, sourceTopic: string): DeadLetterSettings | undefined {
+    const name = this.#storedName(groupId);
+    if (name === '') return undefined;
+    const [image, broker] = [this.#dependencies.image(), this.#dependencies.config()];
+    const own = configsOf(image, RESOURCE_TYPE.GROUP, groupId);
+    const copiesRecords = plainGroupValue(own, COPY_RECORD_CONFIG);
+    if (name !== undefined) return { topic: name, isDefault: false, copiesRecords, includesReasons: true };
+    // A copy could reach users who may not read the source, or outlive the erasure of its key.
+    const isSensitive =
+      broker.get('authorizer.class.name') !== '' ||
+      resolveTopicConfig(broker, topicConfigsOf(image, sourceTopic)).get('cleanup.policy').includes('compact');
+    return {
+      topic: defaultDeadLetterTopic(groupId, broker.get('errors.deadletterqueue.topic.name.prefix') ?? ''),
+      isDefault: true,
+      copiesRecords: own.has(COPY_RECORD_CONFIG) ? copiesRecords : !isSensitive,
+      includesReasons: copiesRecords || !isSensitive,
+    };
+  }
+
+  async #createTopic(name: string): Promise<WriteFailure | undefined> {
     const { config, createTopics } = this.#dependencies;
     const configs = [
       ...Object.entries(NEW_DEAD_LETTER_TOPIC_CONFIGS).map(([name, value]) => ({ name, value })),
@@ -85,8 +126,8 @@ export class BrokerDeadLetters implements DeadLetters {
       configs.push({ name: 'cleanup.policy', value: 'delete' });
     const [created] = (await createTopics([{ ...newTopic(name), configs }])).topics;
     const errorCode = created?.errorCode ?? ErrorCode.NONE;
-    if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return;
-    const code = errorName(errorCode);
-    throw new SluiceError(code, `the topic cannot be created: ${created?.errorMessage ?? code}`);
+    if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return undefined;
+    const problem = `the topic cannot be created: ${created?.errorMessage ?? errorName(errorCode)}`;
+    return { kind: FORBIDDEN_CREATION.has(errorCode) ? 'forbidden' : 'temporary', problem };
   }
 }

@@ -22,6 +22,8 @@ export interface BatchRules {
   readonly groupId: string;
   readonly source: ServedPartition;
   readonly copiesRecords: boolean;
+  /** A worker's reason and stack trace may quote the record. */
+  readonly includesReasons: boolean;
   readonly maxBatchBytes: number;
   readonly maxRecordBytes: number;
   readonly nowMs: Timestamp;
@@ -98,7 +100,7 @@ interface Failed {
 /** A dead letter is timestamped with the current time, so that retention is measured from the failure. */
 function deadLetterOf(
   { range, offset, record, content, stack }: Failed,
-  { groupId, source, nowMs }: BatchRules,
+  { groupId, source, includesReasons, nowMs }: BatchRules,
 ): NewRecord {
   const headers = deadLetterHeaders({
     topic: source.topic,
@@ -107,8 +109,8 @@ function deadLetterOf(
     group: groupId,
     deliveryCount: range.deliveryCount,
     message: MESSAGES[range.cause],
-    reason: range.reason || undefined,
-    stack,
+    reason: (includesReasons && range.reason) || undefined,
+    stack: includesReasons ? stack : undefined,
     content,
     timestamp: record && exactTimestampOf(record),
   });

@@ -3,7 +3,7 @@
  * can alter a group can name any topic. So, as in Kafka, the topic name must have the cluster's prefix, and the topic
  * must opt in through its own config.
  */
-import type { BrokerId } from '../../../common/base/units.ts';
+import type { BrokerId, TopicPartition } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { schemaDemandsOf } from '../../config/schema-demand.ts';
@@ -11,6 +11,7 @@ import { resolveTopicConfig } from '../../config/topic-config.ts';
 import { type MetadataImage, NO_LEADER, topicConfigsOf } from '../../metadata/image.ts';
 
 const ENABLE_CONFIG = 'errors.deadletterqueue.group.enable';
+const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable';
 
 export interface DeadLetterTarget {
   readonly kind: 'partition';
@@ -23,22 +24,40 @@ export interface DeadLetterTarget {
   readonly maxRecordBytes: number;
 }
 
-export type TargetDecision =
-  DeadLetterTarget | { readonly kind: 'create' } | { readonly kind: 'refused'; readonly problem: string };
+export interface WriteFailure {
+  /** `forbidden` lasts until someone changes a config or a permission. */
+  readonly kind: 'forbidden' | 'temporary';
+  /** The cause and its remedy. */
+  readonly problem: string;
+}
+
+export type TargetDecision = DeadLetterTarget | { readonly kind: 'create' } | WriteFailure;
+
+export interface DeadLetterTopic {
+  readonly topic: string;
+  /** The group has no stored topic name. */
+  readonly isDefault: boolean;
+}
 
 export function findTarget(
   image: MetadataImage,
   broker: BrokerConfig,
-  { topic, sourcePartition }: { readonly topic: string; readonly sourcePartition: number },
+  { topic, isDefault }: DeadLetterTopic,
+  source: TopicPartition,
 ): TargetDecision {
   const prefix = broker.get('errors.deadletterqueue.topic.name.prefix') ?? '';
   if (topic.startsWith('__') || !topic.startsWith(prefix)) {
     const rule = topic.startsWith('__') ? 'must not begin with __' : `must begin with ${prefix}`;
     return rejected(`the topic name ${rule}. Change the group's errors.deadletterqueue.topic.name.`);
   }
+  if (isDefault && topic === source.topic) {
+    return rejected(
+      "the group reads it, so a failing record would be copied endlessly. Set the group's errors.deadletterqueue.topic.name.",
+    );
+  }
   const found = image.topics.byName.get(topic);
   if (found === undefined) {
-    if (broker.get('errors.deadletterqueue.auto.create.topics.enable')) return { kind: 'create' };
+    if (broker.get(AUTO_CREATE) || (isDefault && !broker.hasExplicitValue(AUTO_CREATE))) return { kind: 'create' };
     return rejected(`the topic does not exist. Create it with ${ENABLE_CONFIG}=true.`);
   }
   const config = resolveTopicConfig(broker, topicConfigsOf(image, topic));
@@ -52,10 +71,10 @@ export function findTarget(
       'the topic requires a schema, which dead letters may not match. Disable schema validation on the topic.',
     );
   }
-  const partition = sourcePartition % found.partitions.length;
+  const partition = source.partition % found.partitions.length;
   const { leader } = found.partitions[partition]!;
   if (leader === NO_LEADER)
-    return rejected(`partition ${partition} has no leader. Run "sluice doctor" to find out why.`);
+    return { kind: 'temporary', problem: `partition ${partition} has no leader. Run "sluice doctor" to find out why.` };
   return {
     kind: 'partition',
     topic,
@@ -68,5 +87,5 @@ export function findTarget(
 }
 
 function rejected(problem: string): TargetDecision {
-  return { kind: 'refused', problem };
+  return { kind: 'forbidden', problem };
 }

@@ -1,7 +1,8 @@
 /**
  * Writes the dead letters of one share partition, one batch at a time, retrying until they are stored. (Kafka gives up
  * after five attempts.) Only offsets are retained between attempts, and each attempt rereads the configs so that a fix
- * takes effect.
+ * takes effect. A group that never asked for dead letters must not stall over them, so its records are discarded if writing to
+ * its default topic is forbidden.
  */
 import { assert } from '../../../common/base/assert.ts';
 import type { Clock } from '../../../common/base/clock.ts';
@@ -9,29 +10,32 @@ import { messageOf } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { backoffMs, sleep } from '../../../common/base/scheduling/waiting.ts';
-import type { Offset } from '../../../common/base/units.ts';
+import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
+import { sizeOf } from '../group-partition/record-ranges.ts';
 import { buildDeadLetters } from './dead-letter-batch.ts';
-import type { DeadLetterTarget, TargetDecision } from './dead-letter-target.ts';
+import type { DeadLetterTarget, DeadLetterTopic, TargetDecision, WriteFailure } from './dead-letter-target.ts';
 import type { DeadLetterProblem, DeadLetterWriter, DeadRange } from './dead-letters.ts';
+import type { DiscardedRecords } from './discarded-records.ts';
 
-export interface DeadLetterSettings {
-  readonly topic: string;
+export interface DeadLetterSettings extends DeadLetterTopic {
   readonly copiesRecords: boolean;
+  readonly includesReasons: boolean;
 }
 
 export interface WriterDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly discarded: DiscardedRecords;
   /** Fires when the broker stops. */
   readonly signal: AbortSignal;
   /** Returns undefined if dead letters are disabled for the group. */
-  settingsOf(groupId: string): DeadLetterSettings | undefined;
-  findTarget(topic: string, sourcePartition: number): TargetDecision;
-  /** Rejects unless the topic exists afterwards. */
-  createTopic(topic: string): Promise<void>;
+  settingsOf(groupId: string, sourceTopic: string): DeadLetterSettings | undefined;
+  findTarget(topic: DeadLetterTopic, source: TopicPartition): TargetDecision;
+  /** Resolves to undefined if the topic exists afterwards. Rejects if no controller responds. */
+  createTopic(topic: string): Promise<WriteFailure | undefined>;
   /** Runs `work` subject to the broker-wide limit on batches in memory. */
   inTurn<Result>(work: () => Promise<Result>): Promise<Result>;
   produce(target: DeadLetterTarget, batch: Buffer): Promise<ErrorCode>;
@@ -43,7 +47,7 @@ interface WaitingRange extends DeadRange {
 }
 
 /** `again` means that something has changed, and that the next attempt may succeed. */
-type Attempt = 'written' | 'again' | { readonly problem: string };
+type Attempt = 'written' | 'again' | WriteFailure;
 
 const BACKOFF = { firstMs: 100, maxMs: 5000 };
 /** A smaller batch would barely fit the headers. */
@@ -53,6 +57,14 @@ const REMEDIES: Partial<Record<ErrorCode, string>> = {
   [ErrorCode.TOPIC_AUTHORIZATION_FAILED]: 'Grant the broker principal Write permission on the topic.',
   [ErrorCode.MESSAGE_TOO_LARGE]: "Increase the topic's max.message.bytes.",
 };
+
+/** A topic that a mirror or an attached tier owns returns POLICY_VIOLATION. */
+const FORBIDDEN: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  ErrorCode.POLICY_VIOLATION,
+  ErrorCode.INVALID_RECORD,
+]);
 
 export class RetryingWriter implements DeadLetterWriter {
   problem: DeadLetterProblem | undefined;
@@ -110,33 +122,53 @@ export class RetryingWriter implements DeadLetterWriter {
 
   async #attempt(): Promise<Attempt> {
     const { settingsOf, inTurn } = this.#dependencies;
-    const settings = settingsOf(this.#groupId);
+    const settings = settingsOf(this.#groupId, this.#source.topic);
     if (settings === undefined) {
       this.#settleAll(true);
       return 'written';
     }
-    const failed = (why: string) => ({ problem: `Dead letters cannot be written to ${settings.topic}: ${why}` });
-    try {
-      const attempt = await inTurn(() => this.#writeBatch(settings));
-      return typeof attempt === 'string' ? attempt : failed(attempt.problem);
-    } catch (error) {
-      return failed(messageOf(error));
-    }
+    const attempt = await inTurn(() => this.#writeBatch(settings)).catch(
+      (error: unknown): WriteFailure => ({ kind: 'temporary', problem: messageOf(error) }),
+    );
+    if (typeof attempt === 'string') return attempt;
+    const problem = `Dead letters cannot be written to ${settings.topic}: ${attempt.problem}`;
+    if (attempt.kind === 'temporary' || !settings.isDefault || this.#isClosed) return { ...attempt, problem };
+    this.#discard(settings, problem);
+    return 'written';
   }
 
-  async #writeBatch({ topic, copiesRecords }: DeadLetterSettings): Promise<Attempt> {
-    const { clock, logger, findTarget, createTopic, produce } = this.#dependencies;
+  #discard(settings: DeadLetterSettings, message: string): void {
+    const { logger, discarded, settingsOf, findTarget } = this.#dependencies;
+    const groupId = this.#groupId;
+    const source = { topic: this.#source.topic, partition: this.#source.partition };
+    const isTargetForbidden = () => findTarget(settings, source).kind === 'forbidden';
+    const isOfTarget = isTargetForbidden();
+    const isFixed = () => settingsOf(groupId, source.topic)?.isDefault !== true || (isOfTarget && !isTargetForbidden());
+    discarded.add(groupId, { message, isFixed });
+    logger.warn('Discarded records that reached the delivery limit', {
+      ...this.#logFields(),
+      firstOffset: this.#waiting[0]!.firstOffset,
+      count: this.#waiting.reduce((sum, range) => sum + sizeOf(range), 0),
+      reason: message,
+    });
+    this.#settleAll(true);
+  }
+
+  async #writeBatch(settings: DeadLetterSettings): Promise<Attempt> {
+    const { clock, logger, discarded, findTarget, createTopic, produce } = this.#dependencies;
     const source = this.#source;
     if (!this.#isClosed) await source.reader.load(this.#waiting[0]!.firstOffset);
     if (this.#isClosed) return 'again';
-    const target = findTarget(topic, source.partition);
-    if (target.kind === 'refused') return target;
-    if (target.kind === 'create') return createTopic(topic).then(() => 'again');
+    const target = findTarget(settings, source);
+    if (target.kind === 'create') return (await createTopic(settings.topic)) ?? 'again';
+    if (target.kind !== 'partition') return target;
+    const maxBatchBytes = Math.min(target.maxBatchBytes, this.#acceptedBytes);
     const { bytes, count, incomplete } = buildDeadLetters(this.#waiting, {
       groupId: this.#groupId,
       source,
-      copiesRecords,
-      maxBatchBytes: Math.min(target.maxBatchBytes, this.#acceptedBytes),
+      copiesRecords: settings.copiesRecords,
+      includesReasons: settings.includesReasons,
+      maxBatchBytes,
       maxRecordBytes: target.maxRecordBytes,
       nowMs: clock.wallMs(),
     });
@@ -146,8 +178,12 @@ export class RetryingWriter implements DeadLetterWriter {
     }
     if (errorCode !== ErrorCode.NONE) {
       const remedy = REMEDIES[errorCode] ?? 'Run "sluice doctor" to check the topic.';
-      return { problem: `broker ${target.leader} returned ${errorName(errorCode)}. ${remedy}` };
+      const isSmallest = count === 1 && (bytes.length <= MIN_BATCH_BYTES || bytes.length > maxBatchBytes);
+      const isForbidden = FORBIDDEN.has(errorCode) || (errorCode === ErrorCode.MESSAGE_TOO_LARGE && isSmallest);
+      const problem = `broker ${target.leader} returned ${errorName(errorCode)}. ${remedy}`;
+      return { kind: isForbidden ? 'forbidden' : 'temporary', problem };
     }
+    discarded.clear(this.#groupId);
     for (const deadLetter of incomplete)
       logger.warn('Wrote a dead letter without a copy of the original record', { ...this.#logFields(), ...deadLetter });
     this.#advance(count, bytes.length);

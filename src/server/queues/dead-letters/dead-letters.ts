@@ -4,16 +4,19 @@ import type { ServedPartition } from '../../replication/served-partition.ts';
 import type { ByteQuota } from '../byte-quota.ts';
 
 export interface DeadLetters {
-  /** Whether failed records of the group become dead letters: `share.version` is at least 2, and the group names a topic. */
-  isEnabled(groupId: string): boolean;
+  /**
+   * Whether a failed record becomes a dead letter, which needs `share.version` 2. A group that has no stored topic name keeps
+   * only the records that reach the delivery limit.
+   */
+  isEnabled(groupId: string, cause: DeadRange['cause']): boolean;
   /** Returns the writer for one share partition. An idle writer costs nothing. */
   open(groupId: string, source: ServedPartition): DeadLetterWriter;
 }
 
 export interface DeadLetterWriter {
   /**
-   * Resolves to true once the records may be archived: either all in-sync replicas have the dead letters, or the group
-   * no longer has a dead-letter topic. Retries until then, resolves to false only after `close`, and never rejects.
+   * Resolves to true once the records may be archived: all in-sync replicas have the dead letters, the group
+   * has opted out, or writing to its default topic is forbidden. Retries until then, resolves to false only after `close`, and never rejects.
    * Pending ranges hold no record data and are batched together.
    */
   write(range: DeadRange): Promise<boolean>;

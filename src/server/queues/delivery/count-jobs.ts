@@ -1,7 +1,9 @@
 /** The counts of a job table, for SluiceDescribeQueues and for metrics. */
 import type { Clock } from '../../../common/base/clock.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
 import type { Timestamp } from '../../../common/base/units.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { NO_START_OFFSET } from '../../coordinator/share/share-state-store.ts';
 import type { QueueCounts } from '../group-partition/queue-counts.ts';
 import { firstTimestampAt } from '../group-partition/read-batches.ts';
@@ -46,15 +48,21 @@ export async function countJobs(deliveries: JobDeliveries): Promise<QueueCounts>
   return { ...counts, oldestTimestamp, oldestWaitingTimestamp };
 }
 
-/** A group that has not fetched from the partition yet is counted as the one that will adopt the unnamed table. */
-export function countWithoutTable(ledger: Ledger, clock: Clock): QueueCounts {
+/** For a group that has not fetched from the partition yet. The first group will adopt the unnamed table. */
+export async function countWithoutTable(
+  ledger: Ledger,
+  groupId: string,
+  clock: Clock,
+): Promise<QueueCounts | ErrorCode> {
   const unnamed = new Map(ledger.tables()).get(null);
   const waiting = unnamed && new WaitingJobs(unnamed, clock.wallMs(), false);
+  const later = unnamed ? undefined : await ledger.unstarted.count(groupId).catch(recoverWith(null));
+  if (later === null) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
   return {
     startOffset: NO_START_OFFSET,
     endOffset: ledger.source.highWatermark,
-    waiting: waiting?.readyCount ?? 0,
-    isWaitingExact: true,
+    waiting: later?.waiting ?? waiting!.readyCount,
+    isWaitingExact: later?.isExact ?? true,
     inProgress: 0,
     paused: 0,
     blocked: 0,
@@ -65,7 +73,7 @@ export function countWithoutTable(ledger: Ledger, clock: Clock): QueueCounts {
     oldestWaitingTimestamp: -1,
     failures: [],
     deadLetterProblem: undefined,
-    delays: waiting && delaysOf(waiting),
+    delays: later ? { count: later.delayed, nextDueMs: undefined } : delaysOf(waiting!),
   };
 }
 

@@ -12,6 +12,7 @@ import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import type { SharePartitionKey } from '../../coordinator/share/share-state-store.ts';
+import type { DeadRange } from '../dead-letters/dead-letters.ts';
 import { Alarm, NEVER } from '../group-partition/alarm.ts';
 import type {
   AcquiredRange,
@@ -58,7 +59,7 @@ export class JobDeliveries {
   readonly copy: ShareStateCopy;
   readonly history = new FailureHistory();
   readonly #settings: () => ShareGroupSettings;
-  readonly #hasDeadLetters: () => boolean;
+  readonly #hasDeadLetters: (cause: DeadRange['cause']) => boolean;
   readonly #wake: () => void;
   readonly #time: IoBatch;
   readonly #dueAlarm: Alarm;
@@ -75,7 +76,7 @@ export class JobDeliveries {
     const writer = deadLetters.open(key.groupId, source);
     const onDeleted = (row: JobRow): void => this.#end(row, DELETED, undefined);
     this.#settings = settings;
-    this.#hasDeadLetters = () => deadLetters.isEnabled(key.groupId);
+    this.#hasDeadLetters = (cause) => deadLetters.isEnabled(key.groupId, cause);
     this.#wake = wake;
     this.#time = IoBatch.of(clock);
     this.#dueAlarm = new Alarm(clock, () => {
@@ -207,14 +208,9 @@ export class JobDeliveries {
     }
     if (change.state === JobState.archiving) {
       this.history.dead++;
-      if (!this.#hasDeadLetters()) change.state = JobState.dead;
-      else
-        this.archiving.add(offset, {
-          cause: kind === 'rejected' ? 'rejected' : 'delivery-limit',
-          reason,
-          stack,
-          quota,
-        });
+      const cause = kind === 'rejected' ? 'rejected' : 'delivery-limit';
+      if (this.#hasDeadLetters(cause)) this.archiving.add(offset, { cause, reason, stack, quota });
+      else change.state = JobState.dead;
     }
     this.table.change(offset, change);
     if (this.#isClosed) return;

@@ -155,7 +155,9 @@ export class QueuePartition implements GroupPartition, QueueCalls {
     if (typeof ledger === 'number') return ledger;
     if (this.isClosed) return NOT_LEADER.errorCode;
     const deliveries = this.#deliveries;
-    return deliveries === undefined ? countWithoutTable(ledger, this.#dependencies.clock) : countJobs(deliveries);
+    return deliveries === undefined
+      ? countWithoutTable(ledger, this.#key.groupId, this.#dependencies.clock)
+      : countJobs(deliveries);
   }
 
   async #describeWithoutDelivery(): Promise<QueueCounts | ErrorCode> {
@@ -165,7 +167,7 @@ export class QueuePartition implements GroupPartition, QueueCalls {
     if (this.isClosed) return NOT_LEADER.errorCode;
     if (this.#deliveries !== undefined) return countJobs(this.#deliveries);
     const table = new Map(ledger.tables()).get(key.groupId);
-    if (table === undefined) return countWithoutTable(ledger, this.#dependencies.clock);
+    if (table === undefined) return countWithoutTable(ledger, key.groupId, this.#dependencies.clock);
     const ignore = () => undefined;
     const deliveries = new JobDeliveries({ key, ledger, table, wake: ignore, onClosed: ignore }, this.#dependencies);
     const counts = countJobs(deliveries);

@@ -4,7 +4,7 @@ import type { DeadLetterProblem } from '../dead-letters/dead-letters.ts';
 import type { OffsetRange } from './record-ranges.ts';
 
 export interface QueueCounts {
-  /** -1 until the group has fetched for the first time. All counts are 0 until then. */
+  /** -1 until the group has fetched for the first time. Until then, only a queue counts the group's jobs. */
   readonly startOffset: Offset;
   readonly endOffset: Offset;
   /** Includes unread offsets that hold no job, such as transaction markers, unless the topic has delayed delivery. */

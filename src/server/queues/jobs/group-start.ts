@@ -50,7 +50,7 @@ export async function findGroupStart(
   return written.ok ? start : errorForMember(written).errorCode;
 }
 
-async function resetOffset(
+export async function resetOffset(
   source: Partition,
   groupId: string,
   { settingsOf, hasOffsetReset, clock }: GroupStartDependencies,

@@ -25,6 +25,7 @@ import { findShareProgress } from './share-progress.ts';
 import { JOBS_HOLD, Snapshots } from './snapshots.ts';
 import { isFinished, type Table, type TableOwner } from './table.ts';
 import { Tables } from './tables.ts';
+import { UnstartedGroups } from './unstarted-groups.ts';
 
 /** The maximum number of groups per partition. */
 const MAX_TABLES = 1000;
@@ -41,6 +42,7 @@ export class JobLedger implements Ledger, LedgerParts {
   readonly state: Tables;
   readonly writer: JobStateWriter;
   readonly schedules: Schedules;
+  readonly unstarted: UnstartedGroups;
   readonly snapshots = new Snapshots(this);
   /** Jobs that `addJobs` has appended but that some table has not yet indexed, keyed by ID and in offset order. */
   readonly unindexedIds = new Map<string, Offset>();
@@ -72,6 +74,7 @@ export class JobLedger implements Ledger, LedgerParts {
       },
       onFailed: (message) => this.close(message),
     });
+    this.unstarted = new UnstartedGroups(source, this.state, dependencies);
     this.schedules = new Schedules(this, dependencies);
     let epoch = source.state.leaderEpoch;
     this.#stopListening = [

@@ -14,12 +14,14 @@ import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import { hashId } from './id-index.ts';
 import type { JobLedger } from './job-ledger.ts';
 import { JobReader } from './job-reader.ts';
-import type { JobRow } from './ledger-types.ts';
+import type { JobDetails, JobRow } from './ledger-types.ts';
 import { begunAttempts, isFinished, retriedId, shownState, type Table, WAITING } from './table.ts';
 
 interface Found {
   readonly id: string | null;
   readonly row: JobRow;
+  /** The row is from another group's table, whose attempts and results do not apply. */
+  readonly isNew?: boolean;
 }
 
 const ROWS_PER_STEP = 64;
@@ -40,6 +42,18 @@ export class JobQueries {
   get #table(): Table {
     const { state } = this.#ledger;
     return state.all.get(state.nameOf(this.#groupId)) ?? state.all.get(null) ?? state.all.values().next().value!;
+  }
+
+  /**
+   * Whether `#table` is another group's, although the caller has named its own. A group with share state from before the topic
+   * became a queue gets its table here.
+   */
+  async #isUnstarted(): Promise<boolean> {
+    const { source, state } = this.#ledger;
+    const groupId = this.#groupId;
+    if (groupId === source.topic || state.all.has(groupId) || state.all.has(null)) return false;
+    await this.#ledger.table(groupId, { begins: false });
+    return !state.all.has(groupId);
   }
 
   #rowIn(table: Table, id: string): JobRow | undefined {
@@ -118,8 +132,13 @@ export class JobQueries {
   /** Returns the job counts, indexed by `JobState`. */
   async counts(): Promise<number[]> {
     const { clock, source } = this.#ledger;
-    const table = this.#table;
     const counts = Object.values(JobState).map(() => 0);
+    if (await this.#isUnstarted()) {
+      const found = await this.#ledger.unstarted.count(this.#groupId);
+      for (const state of ['waiting', 'delayed', 'cancelled'] as const) counts[JobState[state]] = found[state];
+      return counts;
+    }
+    const table = this.#table;
     const budget = TurnBudget.of(clock);
     for (let from = 0; from >= 0; from = table.addCounts(counts, from, COUNTED_ROWS_PER_STEP, clock.wallMs())) {
       if (budget.isSpent()) await budget.next('counting jobs');
@@ -130,14 +149,19 @@ export class JobQueries {
 
   /** The returned `offset` is the cursor for the next page, or -1 at the end. */
   async list(state: number, from: Offset, limit: number): Promise<{ jobs: DescribedJob[]; offset: Offset }> {
-    const { clock } = this.#ledger;
+    const { clock, unstarted } = this.#ledger;
+    const isUnstarted = await this.#isUnstarted();
+    const start = isUnstarted ? Math.max(from, await unstarted.startOf(this.#groupId)) : from;
     const table = this.#table;
     const nowMs = clock.wallMs();
     const found: Found[] = [];
     const budget = TurnBudget.of(clock);
     let rows = 0;
-    for (const row of table.rows(from)) {
-      if (table.listedState(row.offset, nowMs) === state) found.push({ id: null, row });
+    for (const row of table.rows(start)) {
+      const listed = table.listedState(row.offset, nowMs);
+      const isNew = isUnstarted && listed !== JobState.delayed && row.state !== JobState.cancelled;
+      if (isNew ? state === JobState.waiting : listed === state)
+        found.push(isNew ? { id: null, row: { ...row, ...WAITING }, isNew } : { id: null, row });
       if (found.length > limit) break;
       if (++rows % ROWS_PER_STEP === 0 && budget.isSpent()) await budget.next('listing jobs');
     }
@@ -152,10 +176,11 @@ export class JobQueries {
   ): Promise<DescribedJob[]> {
     const table = this.#table;
     const reader = new JobReader(this.#ledger);
-    const details = found.map(({ row: { state, offset } }) =>
-      state === JobState.done && table.isExpired(offset) ? undefined : reader.locateDetails(table, offset),
-    );
-    const located = found.map(({ row }) => reader.locateFailures(table, row.offset, maxFailures));
+    const details = found.map(({ row: { state, offset }, isNew }) => {
+      if (isNew) return async (): Promise<JobDetails> => ({});
+      return state === JobState.done && table.isExpired(offset) ? undefined : reader.locateDetails(table, offset);
+    });
+    const located = found.map(({ row, isNew }) => reader.locateFailures(table, row.offset, isNew ? 0 : maxFailures));
     const jobs: DescribedJob[] = [];
     let bytes = 0;
     for (const [at, { id, row }] of found.entries()) {

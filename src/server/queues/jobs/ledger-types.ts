@@ -72,6 +72,15 @@ export interface JobTable {
   listener: JobTableListener | undefined;
 }
 
+/** The jobs that a group will find when it fetches for the first time. */
+export interface UnstartedCounts {
+  readonly waiting: number;
+  /** If false, `waiting` includes the offsets that have not been read yet. */
+  readonly isExact: boolean;
+  readonly delayed: number;
+  readonly cancelled: number;
+}
+
 /** All tables of one partition, on its leader. */
 export interface Ledger {
   readonly source: Partition;
@@ -82,6 +91,7 @@ export interface Ledger {
   /** Without `begins`, a group gets a new table only if it has share state. */
   table(groupId: string, options: { readonly begins: boolean }): Promise<JobTable | ErrorCode | undefined>;
   tables(): Iterable<readonly [groupId: string | null, JobTable]>;
+  readonly unstarted: { count(groupId: string): Promise<UnstartedCounts> };
   /** Waits until all changes and appends so far are committed. */
   committed(): Promise<ErrorCode>;
   reset(groupId: string, startOffset: Offset): Promise<ErrorCode>;

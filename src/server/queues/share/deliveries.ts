@@ -44,7 +44,7 @@ export interface DeliveriesDependencies extends StateWriterDependencies {
   readonly clock: Clock;
   readonly windowLimit: StateLimit;
   readonly settings: () => ShareGroupSettings;
-  readonly hasDeadLetters: () => boolean;
+  readonly hasDeadLetters: (cause: DeadRange['cause']) => boolean;
   readonly deadLetters: DeadLetterWriter;
 }
 
@@ -187,13 +187,13 @@ export class Deliveries {
 
   #giveUp(range: WindowRange, { kind, reason, quota }: Failure): void {
     this.history.dead += sizeOf(range);
-    if (!this.#dependencies.hasDeadLetters()) {
+    const cause = kind === 'rejected' ? 'rejected' : 'delivery-limit';
+    if (!this.#dependencies.hasDeadLetters(cause)) {
       this.window.complete(range, RecordState.archived);
       return;
     }
     this.window.complete(range, RecordState.archiving);
     const { firstOffset, lastOffset, deliveryCount } = range;
-    const cause = kind === 'rejected' ? 'rejected' : 'delivery-limit';
     this.writer.afterStored(
       () => void this.#writeDeadLetters({ firstOffset, lastOffset, deliveryCount, cause, reason, quota }),
     );

@@ -438,7 +438,7 @@ export class SharePartition implements GroupPartition, SuspectCalls {
       clock,
       windowLimit,
       settings: () => this.#settings(),
-      hasDeadLetters: () => deadLetters.isEnabled(key.groupId),
+      hasDeadLetters: (cause) => deadLetters.isEnabled(key.groupId, cause),
       deadLetters: deadLetters.open(key.groupId, source),
       write: ({ startOffset, deliveryCompleteCount, stateBatches }) =>
         states.write(key, {

@@ -36,12 +36,14 @@ const MAX_STRETCHES = 4096;
 export class UnreadJobs {
   readonly #source: Partition;
   readonly #clock: Clock;
+  readonly #countBatch: typeof jobsIn;
   /** Sorted by offset, and contiguous after the first few. */
   #stretches: Stretch[] = [];
   #range: BatchRange | undefined;
   #counting: Promise<UnreadCount> | undefined;
 
-  constructor(source: Partition, clock: Clock) {
+  constructor(source: Partition, clock: Clock, countBatch = jobsIn) {
+    this.#countBatch = countBatch;
     this.#source = source;
     this.#clock = clock;
   }
@@ -85,7 +87,7 @@ export class UnreadJobs {
     await this.#source.reader.load(range.from, { collectAborted: range.skipsAborted });
     const stretch: Stretch = { from: range.from, to: range.from, bytes: 0, jobs: 0, timestamp: -1 };
     stretch.to = visitBatches(this.#source, range, (bytes, at, budget) => {
-      const jobs = jobsIn(bytes, at, range.from, budget);
+      const jobs = this.#countBatch(bytes, at, range.from, budget);
       if (stretch.jobs === 0 && jobs > 0) stretch.timestamp = firstTimestamp(bytes, at);
       stretch.jobs += jobs;
       stretch.bytes += batch.batchBytes(bytes, at);

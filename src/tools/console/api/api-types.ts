@@ -1113,7 +1113,10 @@ export interface QueueDetails extends QueueSummary {
   }[];
 }
 
-/** GET /api/queues/:id/dead-letters: the newest 100. `all=1` includes those that were already redriven or skipped. */
+/**
+ * GET /api/queues/:id/dead-letters: the newest 100. `all=1` includes those that were already redriven or skipped. With `topic`,
+ * which names the dead-letter topic, `:id` may be a consumer group.
+ */
 export interface DeadLetters {
   readonly topic: string;
   readonly letters: readonly {
@@ -1253,6 +1256,8 @@ export interface ScheduleRequest {
 
 /** POST /api/queues/:id/redrive */
 export interface RedriveRequest {
+  /** The dead-letter topic of a consumer group. */
+  readonly topic?: string;
   /** Defaults to all records that have not been redriven yet. */
   readonly records?: readonly { readonly partition: number; readonly offset: string }[];
 }

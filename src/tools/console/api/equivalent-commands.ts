@@ -225,12 +225,10 @@ export class EquivalentCommands {
     return this.#command('queues unschedule', [topic, name]);
   }
 
-  redrive(group: string, { records = [] }: RedriveRequest): string {
-    return this.#command(
-      'queues redrive',
-      group,
-      records.map(({ partition, offset }): Option => ['--id', `${partition}:${offset}`]),
-    );
+  redrive(group: string, { topic, records = [] }: RedriveRequest): string {
+    const ids = records.map(({ partition, offset }): Option => ['--id', `${partition}:${offset}`]);
+    if (topic === undefined) return this.#command('queues redrive', group, ids);
+    return this.#command('groups redrive', group, [['--topic', topic], ...ids]);
   }
 
   deleteGroup(group: string): string {

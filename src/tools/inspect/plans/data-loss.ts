@@ -146,7 +146,7 @@ export async function readersOf(cluster: Cluster, topics: readonly string[]): Pr
   return { ...survey, groups: survey.groups.filter((group) => topicsOf(group).some((topic) => wanted.has(topic))) };
 }
 
-function topicsOf({ offsets, members = [] }: GroupOverview): string[] {
+export function topicsOf({ offsets, members = [] }: GroupOverview): string[] {
   return [...new Set([...offsets, ...members.flatMap(({ assignment }) => assignment)].map(({ topic }) => topic))];
 }
 

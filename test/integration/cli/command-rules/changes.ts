@@ -15,7 +15,7 @@ export const OTHERS: readonly string[] = [
     cluster: 'init describe balancer reassignments log-dirs api-versions',
     completion: 'bash zsh fish',
     config: 'describe list explain',
-    groups: 'list describe',
+    groups: 'list describe dead-letters',
     log: 'verify dump',
     mirrors: 'list describe verify',
     perf: 'produce consume latency',
@@ -68,6 +68,10 @@ export const openTransaction = (transactionalId: string) => async (site: Site) =
 
 export async function deadJob(site: Site): Promise<void> {
   await run('queues create failing --attempts 1', 'queues add failing {}')(site);
+  await failAgain(site);
+}
+
+async function failAgain(site: Site): Promise<void> {
   const worker = site.cluster.client();
   const working = worker
     .queue('failing')
@@ -157,6 +161,7 @@ export const CHANGES: readonly Change[] = [
   { line: 'queues cancel mails later', asks: /later/, prepare: run('queues add mails {} --id later --delay 1d') },
   { line: 'queues resume mails' },
   { line: 'queues redrive failing', asks: /broken.*Send 1 dead letter to failing again/s, prepare: deadJob },
+  { line: 'groups redrive failing', asks: /broken.*Send 1 dead letter to failing again/s, prepare: failAgain },
 
   { line: `acls create ${ACL}` },
   { line: `acls delete ${ACL}`, asks: /User:ann.*Delete 1 ACL/s },

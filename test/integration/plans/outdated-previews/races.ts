@@ -329,7 +329,7 @@ export const RACES: readonly Race[] = [
   {
     title: 'another job dies',
     requests: [['POST /queues/NAME/redrive']],
-    commands: ['queues redrive NAME'],
+    commands: ['queues redrive NAME', 'groups redrive NAME'],
     prepare: all('queues create NAME --attempts 1', failJobs(/broken/)),
     meanwhile: failJobs(/broken.*broken/s),
     check: async (site, name) => {

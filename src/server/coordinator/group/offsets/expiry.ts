@@ -8,7 +8,7 @@
 
 import { pushAll } from '../../../../common/base/collections/push-all.ts';
 import type { Timestamp, TopicPartition } from '../../../../common/base/units.ts';
-import { REDRIVE_SUFFIX, takesDeadLetters } from '../../../../common/config-names/queues.ts';
+import { REDRIVE_MARK, REDRIVE_SUFFIX, takesDeadLetters } from '../../../../common/config-names/queues.ts';
 import { topicConfigsOf } from '../../../metadata/image.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
 import { canBeReplaced, type Group } from '../group.ts';
@@ -138,10 +138,15 @@ function unusedSince(
 
 /**
  * Whether the group's offsets in the topic track which dead-letter records have been redriven. Without them, a redrive
- * would rerun finished jobs.
+ * would rerun finished jobs. A consumer's dead-letter topic has no config that identifies it, so the offsets are marked.
  */
 export function isRedriveProgress(context: GroupContext, groupId: string, topic: string): boolean {
-  return groupId.endsWith(REDRIVE_SUFFIX) && takesDeadLetters(topicConfigsOf(context.image(), topic));
+  if (!groupId.endsWith(REDRIVE_SUFFIX)) return false;
+  if (takesDeadLetters(topicConfigsOf(context.image(), topic))) return true;
+  const offsets = context.offsets.topics(groupId)?.get(topic)?.values() ?? [];
+  return [...offsets].some(
+    ({ metadata, topicId }) => metadata.startsWith(REDRIVE_MARK) && !isDeletedTopic(context, topic, topicId),
+  );
 }
 
 /** Creates tombstones for all offsets of a group, including those of open transactions. */

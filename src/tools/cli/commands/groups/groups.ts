@@ -6,6 +6,7 @@ import { collect } from '../../input/arguments.ts';
 import { addRegexOption } from '../../input/name-selection.ts';
 import { addTopicSelectionOption } from '../../input/topic-selection.ts';
 import { lazy } from '../lazy-action.ts';
+import { asRedriveCommand, withListOptions } from '../queues/dead-letter-commands.ts';
 import { addDestroyOptions, addExecuteOption } from '../safety-options.ts';
 
 const LAG_HELP = `
@@ -17,7 +18,9 @@ Brokers do not know a group's isolation level. If the next records were aborted,
 a read_uncommitted consumer would receive them. To also skip the record that follows them, specify its --offset.`;
 
 export function addGroupsCommand(program: Command): void {
-  const groups = program.command('groups').description('list and describe consumer groups, and reset their offsets');
+  const groups = program
+    .command('groups')
+    .description('list and describe consumer groups, reset their offsets, and redrive their dead letters');
   const command = clientCommands(groups);
 
   addRegexOption(command('list [groups...]', 'list groups'))
@@ -40,6 +43,17 @@ export function addGroupsCommand(program: Command): void {
   ).action(lazy(async () => (await import('./delete.ts')).deleteGroups));
 
   addOffsetCommands(command);
+
+  withListOptions(command('dead-letters <group>', 'list the failed records of any kind of group, newest first')).action(
+    lazy(async () => (await import('../queues/dead-letters.ts')).printDeadLetters),
+  );
+
+  asRedriveCommand(
+    command(
+      'redrive <group>',
+      'resend dead letters to their original partitions; every group that consumes the topic receives them',
+    ),
+  );
 }
 
 function addOffsetCommands(command: AddCommand): void {

@@ -1,6 +1,7 @@
-/** `sluice queues dead-letters` and `sluice queues redrive` */
+/** `dead-letters` and `redrive`, of both `sluice queues` and `sluice groups` */
 
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
+import { deadLetterTopicOf } from '../../../../client/queue/admin/dead-letter-topic.ts';
 import {
   findDeadLetters,
   type ListDeadLettersSettings,
@@ -9,18 +10,15 @@ import {
   type WantedDeadLetters,
 } from '../../../../client/queue/admin/dead-letters.ts';
 import { MAX_LISTED_DEAD_LETTERS } from '../../../../client/queue/admin/limits.ts';
-import {
-  type DeadLetterPosition,
-  deadLetterTopicOf,
-  redriveDeadLetters,
-} from '../../../../client/queue/admin/redrive.ts';
+import { type DeadLetterPosition, redriveDeadLetters } from '../../../../client/queue/admin/redrive.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { formatCounted } from '../../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
-import { REDRIVE_SUFFIX } from '../../../../common/config-names/queues.ts';
-import { planRedrive, previewedEnds } from '../../../inspect/plans/jobs.ts';
+import { partitionName } from '../../../../common/base/units.ts';
+import { defaultDeadLetterTopic, REDRIVE_SUFFIX } from '../../../../common/config-names/queues.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
+import { planRedrive, previewedEnds } from '../../../inspect/plans/redrive.ts';
 import { readableJson } from '../../../inspect/record-text/json-escapes.ts';
 import { deadLetterIdOf, shorten } from '../../../inspect/views/queue.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
@@ -40,12 +38,22 @@ interface DeadLettersOptions extends ClientOptions {
 interface RedriveOptions extends ClientOptions, SafetyOptions {
   readonly id: readonly string[];
   readonly from?: string;
+  readonly to: readonly string[];
   readonly topic?: string;
 }
 
 const PLACE = /^(\d{1,9}):(\d{1,15})$/;
 
-export async function printDeadLetters(group: string, options: DeadLettersOptions): Promise<void> {
+export function printDeadJobs(group: string, options: DeadLettersOptions): Promise<void> {
+  return printList(group, options, ['job']);
+}
+
+/** Records have no IDs, and a group may read several topics. */
+export function printDeadLetters(group: string, options: DeadLettersOptions): Promise<void> {
+  return printList(group, options, ['id', 'source']);
+}
+
+async function printList(group: string, options: DeadLettersOptions, firstColumns: readonly string[]): Promise<void> {
   const limit = wholeNumber('--limit', options.limit, 1);
   if (limit > MAX_LISTED_DEAD_LETTERS) {
     throw invalidArgument(
@@ -65,16 +73,20 @@ export async function printDeadLetters(group: string, options: DeadLettersOption
   }));
   if (options.json) printJson(deadLetters);
   else if (deadLetters.length > 0) {
-    const rows = deadLetters.map(({ jobId, timestamp, deliveryCount, reason, key, value, content, isHandled }) => ({
-      job: jobId,
-      failed: `${formatSpan(systemClock.wallMs() - timestamp)} ago`,
-      attempts: deliveryCount,
-      handled: handledUnavailable === undefined ? isHandled : null,
-      reason: shorten(reason),
-      key: shorten(key),
-      value: content === null || content === 'copied' ? shorten(value && readableJson(value)) : `(${content})`,
-    }));
-    const columns = ['job', 'failed', 'attempts', ...(all ? ['handled'] : []), 'reason', 'key', 'value'];
+    const rows = deadLetters.map(
+      ({ id, jobId, source, timestamp, deliveryCount, reason, key, value, content, isHandled }) => ({
+        id,
+        source: `${partitionName(source.topic, source.partition)}@${source.offset}`,
+        job: jobId,
+        failed: `${formatSpan(systemClock.wallMs() - timestamp)} ago`,
+        attempts: deliveryCount,
+        handled: handledUnavailable === undefined ? isHandled : null,
+        reason: shorten(reason),
+        key: shorten(key),
+        value: content === null || content === 'copied' ? shorten(value && readableJson(value)) : `(${content})`,
+      }),
+    );
+    const columns = [...firstColumns, 'failed', 'attempts', ...(all ? ['handled'] : []), 'reason', 'key', 'value'];
     printRows(rows, { json: false, columns });
   } else if (!list.hasMore && list.unavailable.length === 0) {
     printMessage(visibleText(`${list.topic} has no dead letters of ${group}${all ? '' : ' to send again'}.`));
@@ -89,7 +101,7 @@ export async function printDeadLetters(group: string, options: DeadLettersOption
 async function allowedDeadLetters(cluster: Cluster, group: string, settings: ListDeadLettersSettings) {
   const whenDenied = recoverWith(undefined, 'GROUP_AUTHORIZATION_FAILED');
   const known = settings.topic ?? (await deadLetterTopicOf(cluster, group, undefined).catch(whenDenied));
-  const topic = known ?? `dlq.${group}`;
+  const topic = known ?? defaultDeadLetterTopic(group, '');
   if (known === undefined)
     printMessage(
       visibleText(
@@ -109,7 +121,8 @@ export async function redrive(group: string, options: RedriveOptions): Promise<v
   const topic = options.topic ?? (await deadLetterTopicOf(cluster, group, undefined));
   const records =
     options.id.length === 0 ? undefined : await placesOf(cluster, options.from ?? group, topic, options.id);
-  const makePlan = () => planRedrive(cluster, { group, topic, from: options.from, records });
+  const request = { group, topic, from: options.from, to: options.to, records };
+  const makePlan = () => planRedrive(cluster, request);
   if (options.dryRun) return void (await approve(options, makePlan));
   // Like `queues retry`, this does not ask for confirmation when the user has named the jobs.
   let offsets: Plan['offsets'];
@@ -121,11 +134,7 @@ export async function redrive(group: string, options: RedriveOptions): Promise<v
       return plan;
     });
   }
-  const result = await redriveDeadLetters(
-    cluster,
-    { group, topic, from: options.from, records },
-    previewedEnds(offsets),
-  );
+  const result = await redriveDeadLetters(cluster, request, previewedEnds(offsets));
   const { sent, skippedCount } = result;
   const skipped = result.skipped.map((each) => ({ id: deadLetterIdOf(each), ...each }));
   if (options.json) printJson({ queue: group, sent, skippedCount, skipped });
@@ -136,7 +145,7 @@ export async function redrive(group: string, options: RedriveOptions): Promise<v
   await printOtherQueues(cluster, group, { topic, options, known: result.otherQueues });
   if (skippedCount === 0) return;
   throw new SluiceError('INVALID_RECORD', `${formatCounted(skippedCount, 'dead letter')} could not be sent`, {
-    remedy: 'Fix the cause, then redrive each one with --id. To list them, run sluice queues dead-letters --all.',
+    remedy: 'Fix the cause, then redrive each one with --id. To list them, run sluice groups dead-letters --all.',
   });
 }
 

@@ -2,12 +2,11 @@
 
 import { type Command, Option } from 'commander';
 import { clientCommands } from '../../connection/connection-options.ts';
-import { collect } from '../../input/arguments.ts';
 import { addRegexOption } from '../../input/name-selection.ts';
 import { lazy } from '../lazy-action.ts';
 import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
+import { asRedriveCommand, withListOptions } from './dead-letter-commands.ts';
 
-const TOPIC_HELP = 'dead-letter topic to read (default: the topic configured for the group)';
 const GROUP = ['--group <group>', 'share group that the workers use (default: the queue name)'] as const;
 const ATTEMPTS = ['--attempts <count>', 'maximum number of attempts per job, up to 100'] as const;
 const BACKOFF = ['--backoff <duration>', 'fixed backoff between attempts, such as 30s'] as const;
@@ -31,30 +30,16 @@ export function addQueuesCommand(program: Command): void {
   addJobCommands(command);
   addScheduleCommands(command);
 
-  command('dead-letters <group>', 'list the permanently failed jobs in the dead-letter queue, newest first')
-    .option('--limit <count>', 'maximum number of jobs to show, up to 1000', '20')
-    .option('--all', 'include dead-lettered jobs that a redrive has already resent or skipped', false)
-    .option('--topic <topic>', TOPIC_HELP)
-    .action(lazy(async () => (await import('./dead-letters.ts')).printDeadLetters));
+  withListOptions(
+    command('dead-letters <group>', 'list the permanently failed jobs in the dead-letter queue, newest first'),
+  ).action(lazy(async () => (await import('./dead-letters.ts')).printDeadJobs));
 
-  addDestroyOptions(
+  asRedriveCommand(
     command(
       'redrive <group>',
       'resend dead-lettered jobs to their queue; every group that consumes the topic receives them',
     ),
-  )
-    .option(
-      '--id <id>',
-      'redrive only the job with this ID or PARTITION:OFFSET, such as 0:17, even if it was already redriven (repeatable)',
-      collect,
-      [],
-    )
-    .option('--topic <topic>', TOPIC_HELP)
-    .option(
-      '--from <queue>',
-      "redrive jobs that failed under a different queue name, such as a restored queue's original name",
-    )
-    .action(lazy(async () => (await import('./dead-letters.ts')).redrive));
+  );
 }
 
 function addSettingCommands(command: AddCommand): void {

@@ -8,7 +8,7 @@ import { redriveDeadLetters } from '../../../../client/queue/admin/redrive.ts';
 import type { RecordView } from '../../../../common/records/reader.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
-import { planRedrive, previewedEnds } from '../../../inspect/plans/jobs.ts';
+import { planRedrive, previewedEnds } from '../../../inspect/plans/redrive.ts';
 import { queueSummary, queueWorkers } from '../../../inspect/views/queue.ts';
 import type { DeadLetters, QueueDetails, QueueList, RedriveRequest, RedriveResponse } from '../api-types.ts';
 import { previewIn } from '../plan-routes.ts';
@@ -74,7 +74,8 @@ async function readDeadLetters({ params, query, cluster, schemas, signal }: ApiR
       headers: ids,
     });
   };
-  const list = await listDeadLetters(cluster, params['id']!, { all: query.get('all') === '1', signal }, keep);
+  const settings = { topic: query.get('topic') ?? undefined, all: query.get('all') === '1', signal };
+  const list = await listDeadLetters(cluster, params['id']!, settings, keep);
   const decoded = new Map<ListedDeadLetter, Decoded | null>();
   // A dead-letter record uses the schema of its source topic.
   for (const topic of new Set(list.letters.map(({ source }) => source.topic))) {
@@ -120,9 +121,9 @@ async function redrive(request: ApiRequest): Promise<RedriveResponse> {
 }
 
 function redriveOf({ params, body, signal }: ApiRequest) {
-  const chosen = checkedBody<RedriveRequest>(body, {}, { records: listOf(POSITION) }).records;
+  const { topic, records: chosen } = checkedBody<RedriveRequest>(body, {}, { topic: text, records: listOf(POSITION) });
   if (chosen?.some(({ offset }) => !/^\d{1,15}$/.test(offset)))
     throw invalidRequest('offset must be a non-negative integer');
   const records = chosen?.map(({ partition, offset }) => ({ partition, offset: Number(offset) }));
-  return { group: params['id']!, records, signal };
+  return { group: params['id']!, topic, records, signal };
 }

@@ -21,6 +21,7 @@ const PREFIXES = [
 ];
 const TOPIC_NAME = /^[\w.-]{1,249}$/;
 const MAX_ORIGINS = 3;
+const MAX_GROUPS = 5;
 
 /** A record that has failed in several topics has a set of headers for each. The earliest origin comes first. */
 export function originsOf({ headers }: DeadLetter): Origin[] {
@@ -43,6 +44,16 @@ function partitionOf(data: RecordData | null): number | undefined {
   if (data.kind !== 'binary') return /^\d{1,9}$/.test(data.text) ? Number(data.text) : undefined;
   if (data.bytes !== 4) return undefined;
   return [...atob(data.text)].reduce((sum, byte) => sum * 256 + byte.charCodeAt(0), 0);
+}
+
+/** The groups whose consumers wrote these dead letters. The empty name stands for those that name no group. */
+export function deadLetterGroupsOf(records: readonly DeadLetter[]): string[] {
+  const groups = records.flatMap(({ headers }) => {
+    const start = headers.findLastIndex(({ key }) => key === 'dead-letter-topic');
+    if (start <= headers.findLastIndex(({ key }) => key === `${SHARE_GROUP_PREFIX}topic`)) return [];
+    return headers.slice(start).find(({ key }) => key === 'dead-letter-group')?.value?.text ?? '';
+  });
+  return [...new Set(groups)].slice(0, MAX_GROUPS);
 }
 
 export function isFromShareGroup({ headers }: DeadLetter): boolean {

@@ -9,7 +9,7 @@ export function RedriveNote({ owner }: { owner: string }) {
         Sluice manages this group. Its offsets track which dead letters of <Name>{owner}</Name> have been redriven.
       </p>
       <p class="quiet">
-        It does not need consumers. <Link href={buildUrl(['queues', owner])}>Show the queue</Link>
+        It does not need consumers. <Link href={buildUrl(['groups', owner])}>Show that group</Link>
       </p>
     </Message>
   );

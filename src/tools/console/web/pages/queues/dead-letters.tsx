@@ -1,13 +1,18 @@
 import { useState } from 'preact/hooks';
-import type { QueueDetails, RedriveRequest, RedriveResponse } from '../../../api/api-types.ts';
+import { readableJson } from '../../../../inspect/record-text/json-escapes.ts';
+import type { DecodedData, QueueDetails, RedriveRequest, RedriveResponse } from '../../../api/api-types.ts';
 import { ApiError } from '../../browser/api.ts';
 import { type Change, sendChange } from '../../browser/plan.ts';
 import { reloadAll } from '../../browser/resource.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
-import { formatCount, plural } from '../../model/format.ts';
+import { Name, Tag } from '../../components/text.tsx';
+import { formatCount, plural, UNKNOWN } from '../../model/format.ts';
 import { buildUrl } from '../../model/url.ts';
+
+/** Each refresh reads records. */
+export const DEAD_LETTERS_REFRESH_MS = 12_000;
 
 export function RedriveAll({ queue: { id, dead } }: { queue: QueueDetails }) {
   const [isOpen, setOpen] = useState(false);
@@ -22,6 +27,8 @@ export function RedriveAll({ queue: { id, dead } }: { queue: QueueDetails }) {
 
 export function RedriveDialog({ id, body, onClose }: { id: string; body: RedriveRequest; onClose: () => void }) {
   const change = { method: 'POST', url: buildUrl(['api', 'queues', id, 'redrive']), body } as const;
+  const isQueue = body.topic === undefined;
+  const titleOfAll = isQueue ? `Retry all dead jobs of ${id}` : `Redrive all dead letters of ${id}`;
   const send = async (confirmed: Change): Promise<number> => {
     const { sent, skippedCount, skipped } = await sendChange<RedriveResponse>(confirmed);
     if (skippedCount === 0) return sent;
@@ -32,12 +39,12 @@ export function RedriveDialog({ id, body, onClose }: { id: string; body: Redrive
       400,
       'SKIPPED',
       message,
-      'Skipped records remain in the dead-letter topic. Select "Include handled jobs" to see them.',
+      `Skipped records remain in the dead-letter topic. Select "Include handled ${isQueue ? 'jobs' : 'records'}" to see them.`,
     );
   };
   return (
     <ChangeDialog
-      title={body.records === undefined ? `Retry all dead jobs of ${id}` : 'Send this dead letter again'}
+      title={body.records === undefined ? titleOfAll : 'Send this dead letter again'}
       action="Send again"
       command={commands.value.redrive(id, body)}
       change={change}
@@ -45,5 +52,14 @@ export function RedriveDialog({ id, body, onClose }: { id: string; body: Redrive
       done={(sent) => `Sent ${plural(sent, 'dead letter')} again.`}
       onClose={onClose}
     />
+  );
+}
+
+export function shownValue({ value, decodedValue }: { value: string | null; decodedValue?: DecodedData }) {
+  return (
+    <>
+      {decodedValue?.json === null && <Tag>Not decoded</Tag>}{' '}
+      <Name>{readableJson(decodedValue?.json ?? value ?? UNKNOWN)}</Name>
+    </>
   );
 }

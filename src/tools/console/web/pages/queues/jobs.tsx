@@ -5,15 +5,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { readableJson } from '../../../../inspect/record-text/json-escapes.ts';
-import type {
-  DeadLetters,
-  DecodedData,
-  JobList,
-  JobStateCounts,
-  QueueDetails,
-  QueueTarget,
-} from '../../../api/api-types.ts';
+import type { DeadLetters, JobList, JobStateCounts, QueueDetails, QueueTarget } from '../../../api/api-types.ts';
 import { location, navigate, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { allowsChanges } from '../../browser/session.ts';
@@ -31,6 +23,7 @@ import { buildUrl } from '../../model/url.ts';
 import { visibleLine } from '../../model/visible-text.ts';
 import { AddJobDialog } from './add-job.tsx';
 import { hasOnlyLag } from './columns.tsx';
+import { DEAD_LETTERS_REFRESH_MS, shownValue } from './dead-letters.tsx';
 import { JobActions } from './job-actions.tsx';
 import { queueUrl, topicsOf } from './settings.tsx';
 
@@ -53,8 +46,6 @@ interface Row {
   readonly position: string;
 }
 
-/** Each refresh reads records. */
-const DEAD_LETTERS_REFRESH_MS = 12_000;
 /** To count or list jobs, each leader scans its table. The console cannot measure that work on another broker. */
 const MANY_JOBS = 500_000;
 const MANY_JOBS_REFRESH_MS = 30_000;
@@ -180,15 +171,6 @@ function DeadJobs({ queue, target }: JobsProps) {
         </>
       )}
     </Loaded>
-  );
-}
-
-function shownValue({ value, decodedValue }: { value: string | null; decodedValue?: DecodedData }) {
-  return (
-    <>
-      {decodedValue?.json === null && <Tag>Not decoded</Tag>}{' '}
-      <Name>{readableJson(decodedValue?.json ?? value ?? UNKNOWN)}</Name>
-    </>
   );
 }
 

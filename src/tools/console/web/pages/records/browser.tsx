@@ -9,6 +9,7 @@ import { Empty, ErrorMessage, Message, Progress } from '../../components/message
 import { formatBytes, formatCount, plural } from '../../model/format.ts';
 import { outsideLogNotes } from '../../model/log-bounds.ts';
 import type { Query } from '../../model/url.ts';
+import { DeadLetterNote } from './dead-letter-note.tsx';
 import { RecordDetail } from './detail.tsx';
 import { ConditionHint, FieldHint, Interpretation } from './field-hint.tsx';
 import { recordsQuery, startOf } from './query.ts';
@@ -47,6 +48,7 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
         <ViewOptions topic={topic} query={query} records={records} />
       </div>
       <StartNotes query={searchQuery} partitions={partitions} />
+      <DeadLetterNote topic={topic} records={records} />
       {error !== undefined && <ErrorMessage error={error} onRetry={repeat} />}
       {filter && findsNothing && <FieldHint topic={topic} filter={filter} query={query} />}
       {text && !filter && findsNothing && <ConditionHint text={text} />}

@@ -15,6 +15,7 @@ import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from '../groups/columns.tsx
 import { ProblemMessages } from '../problems.tsx';
 import { RecordBrowser } from '../records/browser.tsx';
 import { TopicActions } from './actions.tsx';
+import { TopicDeadLetters } from './dead-letters.tsx';
 import { Picture } from './picture/picture.tsx';
 import { TopicRole } from './role.tsx';
 import { useSchemaFacts } from './schemas.tsx';
@@ -28,6 +29,13 @@ const TABS: readonly Tab<TopicDetails>[] = [
   ['config', 'Configuration', (topic) => <ConfigView type="topic" name={topic.name} />],
 ];
 
+/** The Records tab links here if it shows a consumer's dead letters. */
+const DEAD_LETTERS_TAB: Tab<TopicDetails> = [
+  'dead-letters',
+  'Dead letters',
+  ({ name }) => <TopicDeadLetters topic={name} />,
+];
+
 export function TopicPage({ params }: { params: Query }) {
   const { name = '', tab = '' } = params;
   const topic = useResource<TopicDetails>(buildUrl(['api', 'topics', name]));
@@ -37,7 +45,13 @@ export function TopicPage({ params }: { params: Query }) {
       parent={{ title: 'Topics', href: '/topics' }}
       actions={topic.data && <TopicActions topic={topic.data} />}
     >
-      <Tabs label="Topic" tabs={TABS} current={tab} path={['topics', name]} resource={topic}>
+      <Tabs
+        label="Topic"
+        tabs={tab === 'dead-letters' ? [...TABS, DEAD_LETTERS_TAB] : TABS}
+        current={tab}
+        path={['topics', name]}
+        resource={topic}
+      >
         {tab !== 'records' && <UnavailablePartitions count={topic.data?.unavailable} />}
         {tab !== 'records' && topic.data && <TopicRole topic={topic.data} />}
       </Tabs>

@@ -1,0 +1,64 @@
+/** Finds the dead-letter topic of a share group. A consumer's is known only to its application. */
+import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
+import { DEAD_LETTER_TOPIC_CONFIG, defaultDeadLetterTopic } from '../../../common/config-names/queues.ts';
+import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { describeConfigs } from '../../admin/configs.ts';
+import { allOrThrow } from '../../admin/outcome.ts';
+import { isSluice } from '../../cluster/broker-connection.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
+import { checkTopic } from '../queue-definition.ts';
+import { sharePartitionsIfAny } from './queue-counts.ts';
+
+export interface DeadLetterTopic {
+  readonly name: string;
+  /** The group has no stored name, so only the records that reach the delivery limit are kept. */
+  readonly isDefault: boolean;
+  /** A default topic is created with its first dead letter. */
+  readonly isMissing: boolean;
+}
+
+/** Rejects with INVALID_CONFIG if there is none to read. */
+export async function deadLetterTopicOf(cluster: Cluster, group: string, signal?: AbortSignal): Promise<string> {
+  const topic = await findDeadLetterTopic(cluster, group, signal);
+  if (topic?.isMissing === false) return topic.name;
+  throw new SluiceError('INVALID_CONFIG', `group ${group} has no dead-letter topic${topic ? ' yet' : ''}`, {
+    remedy: topic
+      ? `The brokers create ${topic.name} when a record reaches its delivery limit. If one has, run "sluice doctor".`
+      : `Check the group name. For a consumer group, name its deadLetterTopic with --topic or the topic option. For a share group, set the group config ${DEAD_LETTER_TOPIC_CONFIG}.`,
+  });
+}
+
+/** Undefined if the group has opted out, is no share group, or has no default topic because it is on Apache Kafka. */
+export async function findDeadLetterTopic(
+  cluster: Cluster,
+  group: string,
+  signal?: AbortSignal,
+): Promise<DeadLetterTopic | undefined> {
+  const stored = await storedDeadLetterTopic(cluster, group, signal);
+  if (stored === undefined) return findDefaultTopic(cluster, group, signal);
+  return stored === '' ? undefined : { name: stored, isDefault: false, isMissing: false };
+}
+
+/** Empty if the group has opted out. */
+export async function storedDeadLetterTopic(
+  cluster: Cluster,
+  name: string,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
+  const request = { type: 'group', name, options: [DEAD_LETTER_TOPIC_CONFIG] } as const;
+  const [entry] = allOrThrow(await describeConfigs(cluster, [request], { signal }))[0]!.entries;
+  return entry?.source === 'group' ? (entry.value ?? '') : undefined;
+}
+
+async function findDefaultTopic(cluster: Cluster, group: string, signal: AbortSignal | undefined) {
+  if (!isSluice(await cluster.retrying(signal, () => cluster.connection('any')))) return undefined;
+  const [source] = await sharePartitionsIfAny(cluster, group, signal);
+  if (source === undefined) return undefined;
+  // Unlike the brokers' configs, this response shows the prefix to everyone who may describe the group's topic.
+  const checked = await checkTopic(cluster, source.topic, signal).catch(
+    recoverWith(undefined, 'TOPIC_AUTHORIZATION_FAILED'),
+  );
+  const name = defaultDeadLetterTopic(group, checked?.deadLetterPrefix ?? '');
+  const { topics } = await cluster.retrying(signal, () => cluster.fetchMetadata([name]));
+  return { name, isDefault: true, isMissing: topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION };
+}

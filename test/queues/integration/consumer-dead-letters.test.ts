@@ -1,0 +1,166 @@
+/** Listing and redriving the dead letters of `consumer.run`. */
+import assert from 'node:assert/strict';
+import { after, describe, it } from 'node:test';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
+import { Client } from '../../../src/index.ts';
+import { startCluster } from '../../../src/testing/index.ts';
+import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
+
+const logger = { warn: () => undefined };
+const cluster = await startCluster({ config: { 'offsets.retention.minutes': 60 } });
+const client = new Client({ brokers: cluster.bootstrapServers, logger });
+const admin = client.admin();
+const command = new SluiceCommand({ brokers: cluster.bootstrapServers });
+const sluice = (line: string) => command.run(line.split(' '));
+after(() => client.close().finally(() => cluster.close()));
+
+async function failAll(groupId: string, topic: string, deadLetterTopic: string, on = client): Promise<void> {
+  await using consumer = on.consumer({ groupId, topics: [topic], until: 'end' });
+  await consumer.run(({ value }) => assert.fail(`no ${value}`), {
+    retries: 0,
+    deadLetterTopic,
+    onError: () => undefined,
+  });
+}
+
+/** A dead letter as 0.9.0 wrote it, without a group. */
+function unnamed(topic: string, origin: string, offset: number) {
+  const fields = { topic: origin, partition: 0, offset, error: 'old', timestamp: 1 };
+  const headers = Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [`dead-letter-${name}`, `${value}`]),
+  );
+  return { topic, value: `${origin} ${offset}`, headers };
+}
+
+const valuesOf = async (topic: string) => (await cluster.records(topic)).map(({ value }) => value);
+
+describe("a consumer's dead letters", { timeout: 60_000 }, () => {
+  it('return to their partition with their key, value and headers, once, and only for their own group', async () => {
+    await admin.createTopic({ name: 'orders', partitions: 3 });
+    const headers = [
+      { key: 'trace', value: 'a' },
+      { key: 'trace', value: null },
+    ];
+    await client.producer().sendAll([
+      { topic: 'orders', partition: 2, key: 'k', value: 'lamp', headers },
+      { topic: 'orders', partition: 1, value: null },
+    ]);
+    for (const group of ['shipping', 'billing']) await failAll(group, 'orders', 'orders-failed');
+    assert.match((await sluice('groups dead-letters shipping')).stderr, /--topic/);
+    for (const noun of ['groups', 'queues']) {
+      const { stdout } = await sluice(`${noun} dead-letters shipping --topic orders-failed`);
+      assert.equal(stdout.match(/no lamp/g)?.length, 1);
+    }
+    const preview = await sluice('groups redrive shipping --topic orders-failed --dry-run');
+    assert.match(preview.stdout + preview.stderr, /orders also reach these groups: billing\./);
+    for (const count of [2, 0]) {
+      const { stdout } = await sluice('groups redrive shipping --topic orders-failed --yes');
+      assert.equal(stdout, `Sent ${count} dead letters again.\n`);
+    }
+    const records = await cluster.records('orders');
+    const at = (offset: number) =>
+      records
+        .filter((record) => Number(record.offset) === offset)
+        .map(({ partition, key, value, headers }) => ({ partition, key, value, headers }))
+        .sort((left, right) => left.partition - right.partition);
+    assert.equal(records.length, 4);
+    assert.deepEqual(at(1), at(0));
+    assert.equal((await admin.listDeadLetters('billing', { topic: 'orders-failed' })).letters.length, 2);
+  });
+
+  it('lose only their last set of headers', async () => {
+    await client.producer().send({ topic: 'rides', value: 'refund' });
+    await failAll('fares', 'rides', 'rides-failed');
+    await failAll('second-try', 'rides-failed', 'rides-parked');
+    assert.equal((await admin.redriveDeadLetters({ group: 'fares', topic: 'rides-parked' })).sent, 0);
+    assert.equal((await admin.redriveDeadLetters({ group: 'second-try', topic: 'rides-parked' })).sent, 1);
+    const [first, again] = await cluster.records('rides-failed');
+    assert.deepEqual(again!.headers, first!.headers);
+  });
+
+  it('stay pending unless the group has offsets in their topic or --to allows it', async () => {
+    await admin.createTopics([{ name: 'payouts' }, { name: 'other' }]);
+    await client.producer().send({ topic: 'carts', value: 'cart' });
+    await failAll('checkout', 'carts', 'carts-failed');
+    const origins = ['payouts', 'carts', 'payouts', 'carts'];
+    await client.producer().sendAll(origins.map((origin, at) => unnamed('carts-failed', origin, at + 1)));
+    const redrive = 'groups redrive checkout --topic carts-failed';
+    const preview = await sluice(`${redrive} --dry-run`);
+    assert.match(preview.stdout + preview.stderr, /skips 2 dead letters: the group has no offsets in payouts/);
+    for (const [flags, sent] of [
+      ['--yes', 3],
+      ['--yes --to other', 0],
+      ['--id 0:1', 0],
+    ] as const) {
+      const { code, stdout } = await sluice(`${redrive} ${flags}`);
+      assert.deepEqual([code, stdout.split('\n')[0]], [1, `Sent ${sent} dead letters again.`]);
+    }
+    assert.deepEqual([await valuesOf('payouts'), await valuesOf('other')], [[], []]);
+    assert.equal((await sluice(`${redrive} --yes --to payouts`)).stdout, 'Sent 2 dead letters again.\n');
+    assert.deepEqual(await valuesOf('payouts'), ['payouts 1', 'payouts 3']);
+    assert.deepEqual(await valuesOf('carts'), ['cart', 'cart', 'carts 2', 'carts 4']);
+  });
+
+  it('stop a redrive before it sends what it could not track, and are all sent once allowed', async () => {
+    await admin.createTopics([{ name: 'even' }, { name: 'odd' }]);
+    await client
+      .producer()
+      .sendAll(Array.from({ length: 3000 }, (_, at) => unnamed('mixed', at % 2 ? 'odd' : 'even', at)));
+    const request = { group: 'mixer', topic: 'mixed' };
+    await assert.rejects(admin.redriveDeadLetters(request), { code: 'GROUP_ID_NOT_FOUND' });
+    await assert.rejects(admin.redriveDeadLetters({ ...request, to: 'odd' }), /too many refused dead letters/);
+    await admin.redriveDeadLetters({ ...request, to: ['even', 'odd'] });
+    for (const topic of ['even', 'odd']) {
+      const values = await valuesOf(topic);
+      assert.deepEqual([values.length, new Set(values).size], [1500, 1500]);
+    }
+  });
+
+  it('are not sent to a compacted topic', async () => {
+    await admin.createTopic({ name: 'prices', configs: { 'cleanup.policy': 'compact,delete' } });
+    await client.producer().send({ topic: 'prices', key: 'lamp', value: '10' });
+    await failAll('pricing', 'prices', 'prices-failed');
+    const request = { group: 'pricing', topic: 'prices-failed', to: 'prices' };
+    for (const records of [undefined, [{ partition: 0, offset: 0 }]]) {
+      const { sent, skipped } = await admin.redriveDeadLetters({ ...request, records });
+      assert.deepEqual([sent, /prices is compacted/.test(skipped[0]!.reason)], [0, true]);
+    }
+    assert.deepEqual(await valuesOf('prices'), ['10']);
+  });
+
+  it('need exactly the documented permissions on three secured brokers', async () => {
+    const needed = [
+      ['describe', 'group', 'shipping'],
+      ['read', 'group', 'shipping.redrive'],
+      ['read', 'topic', 'failed'],
+      ['write', 'topic', 'orders'],
+      ['describeConfigs', 'topic', 'orders'],
+    ].map(([operation, resourceType, resourceName]) => ({ operation, resourceType, resourceName }));
+    const users = {
+      admin: 'secret',
+      operator: { password: 'secret', acls: needed },
+      blind: { password: 'secret', acls: needed.slice(0, -1) },
+    };
+    await using secured = await startCluster({ brokers: 3, tls: true, topics: ['orders'], users });
+    const as = (user: string) => new Client({ ...secured.clientSettings(user).sluice, logger });
+    await using root = as('admin');
+    await using blind = as('blind');
+    await using operator = as('operator');
+    await root.producer().send({ topic: 'orders', value: 'lamp' });
+    await failAll('shipping', 'orders', 'failed', root);
+    const request = { group: 'shipping', topic: 'failed' };
+    await assert.rejects(blind.admin().redriveDeadLetters(request), { remedy: /DescribeConfigs/ });
+    assert.equal((await operator.admin().redriveDeadLetters(request)).sent, 1);
+  });
+
+  it('keep their redrive progress when offsets expire, and when empty groups are deleted', async () => {
+    await client.producer().send({ topic: 'mails', value: 'hello' });
+    await failAll('mailing', 'mails', 'mails-failed');
+    const request = { group: 'mailing', topic: 'mails-failed', to: 'mails' };
+    assert.equal((await admin.redriveDeadLetters(request)).sent, 1);
+    await cluster.advanceTime(2 * 3_600_000);
+    await eventually(async () => assert.deepEqual(await admin.groupOffsets('mailing'), []));
+    assert.equal((await admin.deleteGroups(['mailing.redrive']))[0]!.ok, false);
+    assert.equal((await admin.redriveDeadLetters(request)).sent, 0);
+  });
+});
