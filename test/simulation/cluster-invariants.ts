@@ -55,6 +55,7 @@ class PartitionHistory {
   isDeletionRequested = false;
   leader = -1;
   inSync: readonly number[] = [];
+  eligible: readonly number[] = [];
 
   constructor(name: string) {
     this.name = name;
@@ -72,7 +73,7 @@ export interface IsrExpansion {
 
 export class ClusterInvariants {
   /** A scripted test sets this if its cluster has another value. */
-  minInSyncReplicas = MIN_INSYNC_REPLICAS;
+  minInSyncReplicas: number | 'derived' = MIN_INSYNC_REPLICAS;
   /** Called in the same turn as the controller's change, before any other broker knows it. */
   onIsrExpansion: (expansion: IsrExpansion) => void = () => undefined;
   /** Called when the decision to commit or abort a transaction is committed. */
@@ -155,6 +156,7 @@ export class ClusterInvariants {
         history.replicasSinceMs = new Map(replicas.map((id) => [id, history.replicasSinceMs.get(id) ?? this.#nowMs()]));
         history.leader = leader;
         history.inSync = isr;
+        history.eligible = partition.eligibleLeaderReplicas;
       }
     }
   }
@@ -231,6 +233,7 @@ export class ClusterInvariants {
     if (partition.isLeader && rose) {
       this.#checkMinInsyncReplicas(host, history, partition, before);
       this.#checkInSyncReplicas(host, history, partition, hosts);
+      this.#checkEligibleReplicas(host, history, partition, hosts);
     }
     if (partition.isLeader && highWatermark > history.committed.endOffset) this.#commit(host, history, partition);
     this.#checkCommittedBatches(host, history, replica, partition);
@@ -283,7 +286,7 @@ export class ClusterInvariants {
   #checkMinInsyncReplicas(host: SimulatedHost, history: PartitionHistory, partition: Partition, before: number): void {
     // A new leader finds batches in its log that earlier leaders committed.
     if (partition.highWatermark <= history.committed.endOffset) return;
-    const required = Math.min(this.minInSyncReplicas, partition.state.replicas.length);
+    const required = this.#requiredInSync(host, partition);
     // Several decisions can arrive between two checks, so the largest set counts.
     let maxInSync = 0;
     for (let epoch = Math.max(0, before); epoch <= partition.state.partitionEpoch; epoch++) {
@@ -293,6 +296,35 @@ export class ClusterInvariants {
     const isInherited = partition.highWatermark <= partition.leadership!.epochStartOffset;
     if (maxInSync + (isInherited ? 1 : 0) >= required) return;
     this.#fail(host, `${history.name} commits up to ${partition.highWatermark} with only ${maxInSync} in sync`);
+  }
+
+  /** A replica that is being added counts once the controller may elect it. */
+  #requiredInSync(host: SimulatedHost, { state }: Partition): number {
+    const electable = [...state.inSyncReplicas, ...(state.eligibleLeaderReplicas ?? [])];
+    const { length } = state.replicas.filter((id) => !state.addingReplicas?.includes(id) || electable.includes(id));
+    if (this.minInSyncReplicas !== 'derived') return Math.min(this.minInSyncReplicas, length);
+    return length >= 3 && !host.services!.config().given.has('min.insync.replicas') ? 2 : 1;
+  }
+
+  /**
+   * Checks that a leader commits nothing that an eligible leader replica lacks, even before it has heard of that replica. It would
+   * if the controller assumed a higher minimum ISR than the leader enforces.
+   */
+  #checkEligibleReplicas(
+    host: SimulatedHost,
+    history: PartitionHistory,
+    { highWatermark, leadership }: Partition,
+    hosts: readonly SimulatedHost[],
+  ): void {
+    // `#checkCommittedBatches` covers the records of earlier epochs.
+    if (highWatermark <= Math.max(history.committed.endOffset, leadership!.epochStartOffset)) return;
+    for (const brokerId of history.eligible) {
+      const other = hosts[brokerId - 1]!;
+      // A stopped broker's last replica still tells where its log ends.
+      const end = history.replicas.get(brokerId)?.partition.log.endOffset;
+      if (end === undefined || end >= highWatermark || this.#hasLostData(other)) continue;
+      this.#fail(host, `${history.name} commits up to ${highWatermark}, but eligible ${other.name} ends at ${end}`);
+    }
   }
 
   /** Checks that every in-sync replica has all committed records. */

@@ -76,6 +76,7 @@ export class ClusterRun {
       nowMs: () => this.world.clock.monotonicMs(),
       hasLostData: (host) => this.hostWithLostData === host || this.hostsWithOtherData.has(host),
     });
+    if (options.derivesMinIsr === true) this.invariants.minInSyncReplicas = 'derived';
     this.hasOperatorActions = 'layout' in options;
     this.#nodeInvariants = new NodeInvariants(this.world, this.invariants);
     this.#held = new Set(this.world.hosts);

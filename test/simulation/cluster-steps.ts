@@ -82,19 +82,28 @@ const ACTIONS = {
     run.sendAdminRequest(`grow ${topic.name}`, () => run.admin.createPartitions([{ name: topic.name, count }]));
     return `grow ${topic.name} to ${count}`;
   },
-  reassign: (run, random) => {
-    const topic = run.workload.topics[random.below(run.workload.topics.length)]!;
-    const partitionIndex = random.below(topic.partitions);
-    const ids = shuffled(
-      run.world.brokers.map(({ brokerId }) => brokerId),
-      random,
-    ).slice(0, 3);
-    const replicas = random.below(5) === 0 ? null : ids;
-    const topics = [{ name: topic.name, partitions: [{ partitionIndex, replicas }] }];
-    run.sendAdminRequest('reassign', () =>
-      run.operator.call('controller', alterPartitionReassignments, { timeoutMs: 3000, topics }),
-    );
-    return `reassign ${topic.name}-${partitionIndex} to ${replicas ?? 'its previous replicas'}`;
+  reassign: (run, random) => reassign(run, random, 3),
+  resize: (run, random) => reassign(run, random, 1 + random.below(4)),
+  toggleMinIsr: (run, random) => {
+    const host = run.pick(random, (each) => each.hasStarted && !each.isSuspended);
+    if (host === undefined) return undefined;
+    // Mostly back to the default, because the controller assumes it only while all brokers derive it.
+    const optedOut = run.world.hosts.find(({ changes }) => changes['min.insync.replicas'] !== undefined);
+    const toggled = optedOut?.hasStarted === true && !optedOut.isSuspended ? optedOut : host;
+    const value = toggled === optedOut ? undefined : '1';
+    toggled.changes = { ...toggled.changes, 'min.insync.replicas': value };
+    toggled.stop();
+    return `restart ${toggled.name} with min.insync.replicas ${value ?? 'unset'}`;
+  },
+  cutOffFollowers: (run, random) => {
+    const { name: topic } = run.workload.topics[0]!;
+    const leader = run.pick(random, (each) => each.hasStarted && each.replica(topic, 0)?.isLeader === true);
+    if (leader === undefined) return undefined;
+    const forMs = ISOLATION_MS + randomFaultMs(random);
+    for (const other of run.othersOf(leader)) if (other !== run.controllerName) run.block(other, leader.name, forMs);
+    // The writes outlast the removal of the followers from the ISR.
+    for (let ms = 0; ms < forMs; ms += 400) run.runLater(ms, () => run.workload.produceTo(topic, 0));
+    return `cut ${leader.name} from its followers for ${forMs} ms`;
   },
   electPreferred: (run) => {
     const body = { electionType: 0, topicPartitions: null, timeoutMs: 3000 };
@@ -338,6 +347,10 @@ const WEIGHTS: Readonly<Record<Exclude<keyof typeof ACTIONS, NetworkKind>, numbe
   recreateTopic: 1,
   growTopic: 1,
   reassign: 2,
+  // Only min-isr.test.ts takes these three, because a partition with fewer copies does not survive the loss of a disk.
+  resize: 0,
+  toggleMinIsr: 0,
+  cutOffFollowers: 0,
   electPreferred: 1,
   kill: 4,
   killAll: 1,
@@ -431,6 +444,22 @@ export async function runClusterStep(run: ClusterRun, { kind, seed }: ClusterSte
 
 function isOperatorKind(kind: StepKind): kind is OperatorKind {
   return kind in OPERATOR_ACTIONS;
+}
+
+/** Moves a partition to `count` random brokers, or cancels its reassignment. */
+function reassign(run: ClusterRun, random: Random, count: number): string {
+  const topic = run.workload.topics[random.below(run.workload.topics.length)]!;
+  const partitionIndex = random.below(topic.partitions);
+  const ids = shuffled(
+    run.world.brokers.map(({ brokerId }) => brokerId),
+    random,
+  ).slice(0, count);
+  const replicas = random.below(5) === 0 ? null : ids;
+  const topics = [{ name: topic.name, partitions: [{ partitionIndex, replicas }] }];
+  run.sendAdminRequest('reassign', () =>
+    run.operator.call('controller', alterPartitionReassignments, { timeoutMs: 3000, topics }),
+  );
+  return `reassign ${topic.name}-${partitionIndex} to ${replicas ?? 'its previous replicas'}`;
 }
 
 /** Returns false if there is no ensemble. */

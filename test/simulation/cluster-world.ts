@@ -14,7 +14,7 @@ import { SimulatedBucket } from '../../src/server/object-store/simulated-object-
 import { SimulatedEnsemble } from '../../src/server/zookeeper/ensemble.test-support.ts';
 import { type Layout, PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
 import { type KillableClient, QUEUE_WORKLOAD_SETTINGS } from '../queues/cluster/chaos/queue-workload.ts';
-import { SimulatedHost } from './host.ts';
+import { type PropertyChanges, SimulatedHost } from './host.ts';
 import { microtasks } from './microtasks.ts';
 import { SimulatedNetwork } from './network.ts';
 import { withNodeConfigs } from './node-configs.ts';
@@ -55,6 +55,8 @@ export type WorldOptions = ClusterSetup & {
   readonly config?: Properties;
   /** Whether the clients also use a queue. */
   readonly hasQueue?: boolean | undefined;
+  /** Whether the files of the nodes leave out `min.insync.replicas`. */
+  readonly derivesMinIsr?: boolean | undefined;
   readonly print?: ((line: string) => void) | undefined;
 };
 
@@ -82,14 +84,18 @@ export class ClusterWorld {
   afterEvent: () => void = () => undefined;
   events = 0;
   #plan: ClusterPlan;
-  readonly #config: Properties;
+  readonly #config: PropertyChanges;
   readonly #clients: Cluster[] = [];
   readonly #onUnhandled = (reason: unknown): void => void this.unhandled.push(reason);
 
   constructor(options: WorldOptions) {
     this.seed = options.seed;
     this.layout = 'layout' in options ? options.layout : { ...PLAIN_LAYOUT, nodes: QUORUM_KINDS[options.quorum] };
-    this.#config = { ...(options.hasQueue === true ? QUEUE_WORKLOAD_SETTINGS : {}), ...options.config };
+    this.#config = {
+      ...(options.hasQueue === true ? QUEUE_WORKLOAD_SETTINGS : {}),
+      ...(options.derivesMinIsr === true && { 'min.insync.replicas': undefined }),
+      ...options.config,
+    };
     forgetAllCopyBuffers();
     this.trace = new Trace({ clock: this.clock, print: options.print });
     this.network = new SimulatedNetwork({

@@ -34,7 +34,7 @@ export interface HostOptions {
   readonly seed: number;
   readonly mode: CrashMode;
   /** Called at each start. */
-  readonly properties: () => Properties;
+  readonly properties: () => PropertyChanges;
 }
 
 export type PropertyChanges = Readonly<Record<string, string | undefined>>;

@@ -128,7 +128,7 @@ export const REPLICATION_BUGS: readonly PlantedBug[] = [
   },
   {
     title: 'the high watermark rises although too few replicas are in sync',
-    expectedMessage: /commits up to \d+ with only \d+ in sync/,
+    expectedMessage: /commits up to \d+( with only \d+ in sync|, but eligible)/,
     install: () => [replace(Leadership.prototype, 'effectiveMinIsr', { value: () => 1 })],
   },
   {

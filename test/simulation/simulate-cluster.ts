@@ -12,6 +12,7 @@ export type ClusterHistory = ClusterSetup & {
   readonly seed: number;
   readonly steps: readonly ClusterStep[];
   readonly hasQueue?: boolean;
+  readonly derivesMinIsr?: boolean;
 };
 
 export interface ClusterOutcome {
@@ -42,7 +43,10 @@ export function stepCount(seed: number): number {
   return seed % 10 === 0 ? LONG_HISTORY_STEPS : SHORT_HISTORY_STEPS;
 }
 
-/** `cluster` is a kind of quorum in its plain layout, or any layout. For `kinds` see `randomClusterStep`. */
+/**
+ * `cluster` is a kind of quorum in its plain layout, or any layout, in which even seeds leave the minimum ISR to its default.
+ * For `kinds` see `randomClusterStep`.
+ */
 export function randomClusterHistory(
   seed: number,
   steps: number,
@@ -50,7 +54,7 @@ export function randomClusterHistory(
   kinds = typeof cluster === 'string' ? undefined : KINDS_WITH_OPERATOR,
 ): ClusterHistory {
   const random = seededRandom(seed);
-  const setup = typeof cluster === 'string' ? { quorum: cluster } : { layout: cluster };
+  const setup = typeof cluster === 'string' ? { quorum: cluster } : { layout: cluster, derivesMinIsr: seed % 2 === 0 };
   return { ...setup, seed, steps: Array.from({ length: steps }, () => randomClusterStep(random, kinds)) };
 }
 
