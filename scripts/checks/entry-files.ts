@@ -11,7 +11,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'common/protocol': `codec consumer-protocol error-codes frames message-errors reader schema varint versions apis/*
     codec/interpret state/*`,
   'common/records': `* compression/codec-numbers compression/codecs compression/free-output`,
-  'common/schemas': `check-payloads decimal exact-json format formats framing limits mentions rules avro/avro-format
+  'common/schemas': `check-payloads decimal exact-json format formats framing limits mentions opaque-objects rules avro/avro-format
     avro/logical-types avro/types cel/condition cel/times json-schema/json-schema protobuf/generated-code
     protobuf/model protobuf/protobuf-format protobuf/well-known protobuf/well-known-values avro/unions
     json-schema/schema-node json-schema/values`,
@@ -20,7 +20,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'client/admin': `*`,
   'client/base': `*`,
   'client/cluster': `api-versions broker-connection cluster committed-offsets coordinator-link
-    dependencies find-coordinator list-offsets metadata-cache offset-request retry-policy silent-brokers
+    dependencies find-coordinator list-offsets metadata-cache offset-request pending-output retry-policy silent-brokers
     transactional-consumer unreachable`,
   'client/consumer': `assignment/assigned-partition consumer-core consumer-counters consumer-events consumer-options fetching/fetch-errors
     fetching/fetch-request fetching/fetch-session fetching/fetched-batch fetching/fetcher fetching/joined-batch fetching/options fetching/read-position fetching/reader

@@ -67,3 +67,14 @@ test('json() rejects a value that the schema would replace with its fallback aft
     assert.equal(json(schema).serialize({ due }, PLACE), JSON.stringify({ due }));
   }
 });
+
+test('a producer rejects a misspelled field, and Headers or a Map as headers', async () => {
+  await using client = connect();
+  const record = { topic: 'orders', value: 'a' };
+  const producer = client.producer();
+  await assert.rejects(producer.sendAll([record, { ...record, Key: 'a' } as never]), /did you mean key/);
+  for (const headers of [new Headers({ a: 'b' }), new Map([['a', 'b']])] as never[]) {
+    const message = /headers must be an object or a list, not a (Headers|Map) object/;
+    assert.throws(() => producer.write({ ...record, headers }), { code: 'INVALID_ARGUMENT', message });
+  }
+});
