@@ -52,8 +52,11 @@ test('objects and buffers both count toward a forced collection', () => {
   const script = `
     const isCollected = [];
     for (const size of [8, 9, 17, 18]) {
-      const garbage = new WeakRef({});
+      // V8 may collect on its own between turns, so the object stays reachable until the check.
+      globalThis.held = {};
+      const garbage = new WeakRef(globalThis.held);
       await new Promise(setImmediate);
+      globalThis.held = undefined;
       tick({ resident: 200 * MIB, heap: size * MIB, external: size * MIB });
       isCollected.push(garbage.deref() === undefined);
     }
