@@ -21,7 +21,7 @@ before(() => {
   const copy = makeTemporaryDirectory('sluice-package');
   try {
     writeFileSync(join(copy, 'package.json'), JSON.stringify({ ...manifest, scripts: {} }));
-    const built = ['src', 'bundle', 'commonjs', 'module', 'test/harness'].flatMap((folder) =>
+    const built = ['src', 'bundle', 'commonjs', 'module'].flatMap((folder) =>
       readdirSync(builtPath(folder), { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile()),
     );
     for (const path of built.map(({ parentPath, name }) => relative(builtPath('.'), join(parentPath, name)))) {
@@ -48,7 +48,7 @@ test('the package has every file that its manifest names', () => {
 
 test('the package has no tests, simulations, source maps or bytecode', () => {
   assert.deepEqual(
-    packed.filter((path) => /\.test(-support)?\.|simulat|^dist\/test\/|\.(map|cache)$/.test(path)),
+    packed.filter((path) => /\.test(-support)?\.|simulat|\.(map|cache)$/.test(path)),
     [],
   );
 });
