@@ -43,7 +43,7 @@ test('a JKS store needs a password for its keys, but not for its certificates', 
   assert.equal(readTrustStore(store('JKS-RS')).length, 2);
 });
 
-test('a corrupt or truncated JKS file is rejected', () => {
+test('a corrupt or truncated JKS file is rejected', async () => {
   const file = store('JKS-EC', PASSWORD);
   const damage = (at: number, mask: number): void => {
     const changed = Buffer.from(file.content);
@@ -52,5 +52,5 @@ test('a corrupt or truncated JKS file is rejected', () => {
       assert.throws(() => readKeyStore({ ...file, content }), { code: 'KEY_STORE_UNREADABLE' });
     }
   };
-  fc.assert(fc.property(fc.nat(file.content.length - 1), fc.integer({ min: 1, max: 255 }), damage), { seed: 1 });
+  await fc.assert(fc.property(fc.nat(file.content.length - 1), fc.integer({ min: 1, max: 255 }), damage), { seed: 1 });
 });

@@ -21,7 +21,8 @@ const INVALID = '(invalid)';
 /** The words of a question for Java, and Sluice's answer. */
 type Case = readonly [question: readonly string[], answer: string];
 
-const sample = <T>(values: fc.Arbitrary<T>, numRuns: number): T[] => fc.sample(values, { seed: SEED, numRuns });
+const sample = <T>(values: fc.Arbitrary<T>, numRuns: number): Promise<T[]> =>
+  fc.sample(values, { seed: SEED, numRuns });
 const oneOf = (words: string): fc.Arbitrary<string> => fc.constantFrom(...words.split(' '));
 const joined = (part: fc.Arbitrary<string>, maxLength: number, minLength = 0): fc.Arbitrary<string> =>
   fc.array(part, { minLength, maxLength }).map((parts) => parts.join(''));
@@ -35,7 +36,7 @@ function subjectCase(parts: readonly (readonly Buffer[])[]): Case {
   return [['subject', sequence(name).toString('hex')], formatName(name)];
 }
 
-function subjects(): Case[] {
+async function subjects(): Promise<Case[]> {
   const id = fc.oneof(
     fc.integer({ min: 3, max: 46 }).map((number) => `2.5.4.${number}`),
     oneOf('2.5.4.3 2.5.4.9 0.9.2342.19200300.100.1.1 0.9.2342.19200300.100.1.25 1.2.840.113549.1.9.1'),
@@ -48,7 +49,8 @@ function subjects(): Case[] {
     fc.tuple(fc.constant(0x0c), fc.constant('long'.repeat(40))),
   );
   const one = fc.tuple(id, value).map(([type, [tag, text]]) => attribute(type, tag, Buffer.from(text)));
-  return sample(fc.array(fc.array(one, { minLength: 1, maxLength: 3 }), { maxLength: 4 }), 2000).map(subjectCase);
+  const names = await sample(fc.array(fc.array(one, { minLength: 1, maxLength: 3 }), { maxLength: 4 }), 2000);
+  return names.map(subjectCase);
 }
 
 /** Older versions of Java read these strings as UTF-8. */
@@ -76,7 +78,7 @@ CN=Doe\, Jane,OU=a
 1.2.840.113549.1.9.1=#16036140620a,CN=Größe
 CN=😀ΟΔΟΣ,O=İ`.split('\n');
 
-function generatedRules(): Case[] {
+async function generatedRules(): Promise<Case[]> {
   const member = oneOf(String.raw`a b A a-c Z-a , \d \W \s \p{Lower} \P{L} \p{Punct} [ab] [^a] && - ^ ] \] \x41 ä & .`);
   const characters = fc.oneof(
     oneOf(String.raw`a b A , = . . . \w \S \D \, \\ \Qa.\E \u00e4 \0141 \p{Lu} \h \n ] }`),
@@ -93,14 +95,16 @@ function generatedRules(): Case[] {
   const ending = fc.constantFrom('', '.*', '(.*)', '(?s).*');
   const rule = inOrder(oneOf('RULE:'), pattern(2), ending, oneOf('/'), replacement, oneOf('/ / /L /U'));
   const names = fc.array(joined(fc.constantFrom(...'aaabbAB,=1 -]&äÄ\\\n\r'), 5), { minLength: 4, maxLength: 4 });
-  const cases = sample(fc.tuple(rule, names), 2500).flatMap(([text, all]) => all.map((name) => ruleCase(text, name)));
+  const cases = (await sample(fc.tuple(rule, names), 2500)).flatMap(([text, all]) =>
+    all.map((name) => ruleCase(text, name)),
+  );
   // Sluice may refuse a rule that Kafka accepts, but never gives another name.
   const accepted = cases.filter(([, answer]) => answer !== INVALID);
   assert.ok(accepted.length > cases.length / 4);
   return accepted;
 }
 
-function addresses(): Case[] {
+async function addresses(): Promise<Case[]> {
   const groups = fc.array(oneOf('0000 0000 0000 0001 ffff 0db8'), { minLength: 8, maxLength: 8 });
   const four = fc.array(fc.constantFrom(1, 2, 10, 255), { minLength: 4, maxLength: 4 }).map((all) => all.join('.'));
   const six = groups
@@ -109,14 +113,14 @@ function addresses(): Case[] {
   const address = fc.oneof(four, six, inOrder(oneOf('::ffff: ::FFFF: 0:0:0:0:0:ffff:'), four));
   const subnet = fc.oneof(inOrder(four, oneOf('/0 /1 /8 /15 /31 /32')), inOrder(six, oneOf('/0 /1 /16 /31 /64 /128')));
   return [
-    ...sample(address, 300).map((text): Case => [['address', text], javaAddressText(text)]),
-    ...sample(fc.tuple(subnet, address), 2000).map(
+    ...(await sample(address, 300)).map((text): Case => [['address', text], javaAddressText(text)]),
+    ...(await sample(fc.tuple(subnet, address), 2000)).map(
       ([range, text]): Case => [['subnet', range, text], String(matchesHost(range, text))],
     ),
   ];
 }
 
-function jaasTexts(): Case[] {
+async function jaasTexts(): Promise<Case[]> {
   const gap = fc.constantFrom(' ', '\n', '\r\n\t', ' /* a="b"; */ ', ' // it\'s "x";\n', ' /**\n * } */');
   const quoted = joined(fc.constantFrom(...String.raw`a|ä| |;|=|//|/*|*/|}|'|\"|\\|\t|\n|\101|\7|\q`.split('|')), 5);
   const value = fc.oneof(inOrder(oneOf('"'), quoted, oneOf('"')), oneOf('true a-b_c.d'));
@@ -142,11 +146,11 @@ function jaasTexts(): Case[] {
       .map((name) => `${name}=${options.get(name)}`)
       .join(', ')}}`;
   return [
-    ...sample(entry, 500).map((text): Case => {
+    ...(await sample(entry, 500)).map((text): Case => {
       const parsed = parseJaas(text);
       return [['jaas', text], typeof parsed === 'string' ? INVALID : describe(parsed)];
     }),
-    ...sample(inOrder(section('Client'), section('sasl_ssl.KafkaServer')), 200).map((text): Case => {
+    ...(await sample(inOrder(section('Client'), section('sasl_ssl.KafkaServer')), 200)).map((text): Case => {
       const parsed = parseJaasSections(text);
       const answer = typeof parsed === 'string' ? INVALID : parsed.get('sasl_ssl.KafkaServer')!.map(describe).join(';');
       return [['jaas file', text, 'sasl_ssl.KafkaServer'], answer];
@@ -160,7 +164,8 @@ test(`certificate subjects, principal mapping rules, addresses and JAAS configs 
   const jar = requireToolchain(context, await compileJava('java-forms', join(clientsDirectory, 'java-forms'), jars));
   if (jar === undefined) return;
   const usual = USUAL_RULES.flatMap((text) => USUAL_NAMES.map((name) => ruleCase(text, name)));
-  const cases = [...WIDE_SUBJECTS, ...subjects(), ...usual, ...generatedRules(), ...addresses(), ...jaasTexts()];
+  const generated = await Promise.all([subjects(), generatedRules(), addresses(), jaasTexts()]);
+  const cases = [...WIDE_SUBJECTS, ...usual, ...generated.flat()];
   const input = cases
     .map(([words]) => `${words.map((word) => Buffer.from(word).toString('hex')).join(' ')}\n`)
     .join('');

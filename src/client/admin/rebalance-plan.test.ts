@@ -48,8 +48,8 @@ const clusterOf = (racks: fc.Arbitrary<string | null>) =>
     return fc.record({ brokers: fc.constant(brokers), replicas: fc.array(replicas, { maxLength: 40 }) });
   });
 
-test('without racks, brokers differ by at most one replica and one preferred leader after a rebalance', () => {
-  fc.assert(
+test('without racks, brokers differ by at most one replica and one preferred leader after a rebalance', async () => {
+  await fc.assert(
     fc.property(clusterOf(fc.constant(null)), fc.nat(3), ({ brokers, replicas }, added) => {
       const all = [...brokers, ...Array.from({ length: added }, (_, extra) => broker(100 + extra))];
       const partitions = partitionsOf(...replicas);
@@ -65,8 +65,8 @@ test('without racks, brokers differ by at most one replica and one preferred lea
   );
 });
 
-test("moves only the replicas that exceed their broker's fair share", () => {
-  fc.assert(
+test("moves only the replicas that exceed their broker's fair share", async () => {
+  await fc.assert(
     fc.property(clusterOf(fc.constant(null)), fc.nat(3), ({ brokers, replicas }, added) => {
       const all = [...brokers, ...Array.from({ length: added }, (_, extra) => broker(100 + extra))];
       const partitions = partitionsOf(...replicas);
@@ -82,8 +82,8 @@ test("moves only the replicas that exceed their broker's fair share", () => {
   );
 });
 
-test('planning again after a rebalance yields an empty plan, for any rack layout', () => {
-  fc.assert(
+test('planning again after a rebalance yields an empty plan, for any rack layout', async () => {
+  await fc.assert(
     fc.property(clusterOf(fc.constantFrom('a', 'b', 'c', null)), ({ brokers, replicas }) => {
       const partitions = partitionsOf(...replicas);
       const after = carriedOut(partitions, planRebalance(brokers, partitions));
@@ -92,8 +92,8 @@ test('planning again after a rebalance yields an empty plan, for any rack layout
   );
 });
 
-test('a rack gets a second replica only if every other rack has one', () => {
-  fc.assert(
+test('a rack gets a second replica only if every other rack has one', async () => {
+  await fc.assert(
     fc.property(clusterOf(fc.constantFrom('a', 'b', 'c')), ({ brokers, replicas }) => {
       const partitions = partitionsOf(...replicas);
       const racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
@@ -105,14 +105,14 @@ test('a rack gets a second replica only if every other rack has one', () => {
   );
 });
 
-test('with racks of equal size, brokers differ by at most one replica', () => {
+test('with racks of equal size, brokers differ by at most one replica', async () => {
   const racked = fc.tuple(fc.integer({ min: 2, max: 3 }), fc.integer({ min: 1, max: 3 })).chain(([racks, size]) => {
     const brokers = Array.from({ length: racks * size }, (_, id) => broker(id, `rack-${id % racks}`));
     const ids = brokers.map(({ id }) => id);
     const replicas = fc.shuffledSubarray(ids, { minLength: racks, maxLength: racks });
     return fc.record({ brokers: fc.constant(brokers), replicas: fc.array(replicas, { maxLength: 30 }) });
   });
-  fc.assert(
+  await fc.assert(
     fc.property(racked, ({ brokers, replicas }) => {
       const partitions = partitionsOf(...replicas);
       const after = carriedOut(partitions, planRebalance(brokers, partitions));
@@ -121,8 +121,8 @@ test('with racks of equal size, brokers differ by at most one replica', () => {
   );
 });
 
-test('preferred leaders differ by at most one if every broker has all partitions', () => {
-  fc.assert(
+test('preferred leaders differ by at most one if every broker has all partitions', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.shuffledSubarray([1, 2, 3], { minLength: 3 }), { maxLength: 20 }), (replicas) => {
       const brokers = [1, 2, 3].map((id) => broker(id));
       const partitions = partitionsOf(...replicas);
@@ -134,8 +134,8 @@ test('preferred leaders differ by at most one if every broker has all partitions
   );
 });
 
-test('draining a broker moves all of its replicas, and no others', () => {
-  fc.assert(
+test('draining a broker moves all of its replicas, and no others', async () => {
+  await fc.assert(
     fc.property(clusterOf(fc.constantFrom('a', 'b', null)), fc.nat(), ({ brokers, replicas }, pick) => {
       const drained = brokers[pick % brokers.length]!.id;
       const staying = brokers.filter(({ id }) => id !== drained);
@@ -239,8 +239,8 @@ test('adds missing replicas in other racks, then balances the brokers', () => {
   assert.deepEqual(planRebalance(brokers, after, { minReplicas: 3 }).moves, []);
 });
 
-test('gives every partition the requested number of replicas on the chosen brokers, and spreads them evenly', () => {
-  fc.assert(
+test('gives every partition the requested number of replicas on the chosen brokers, and spreads them evenly', async () => {
+  await fc.assert(
     fc.property(clusterOf(fc.constant(null)), fc.nat(7), fc.nat(7), ({ brokers, replicas }, left, wanted) => {
       const chosen = brokers.slice(left % brokers.length);
       const count = 1 + (wanted % chosen.length);

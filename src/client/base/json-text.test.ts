@@ -47,9 +47,9 @@ class Box {
   }
 }
 
-test('a value that JSON cannot hold is rejected with its path, at any depth', () => {
+test('a value that JSON cannot hold is rejected with its path, at any depth', async () => {
   const steps = fc.array(fc.constantFrom('name', '1', 'content'), { maxLength: 50, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(LOSSY.length - 1), steps, fc.jsonValue(), (index, path, other) => {
       const value = path.reduceRight(
         (inner, step) => (step === 'name' ? { other, name: inner } : step === '1' ? [other, inner] : new Box(inner)),
@@ -64,7 +64,7 @@ test('a value that JSON cannot hold is rejected with its path, at any depth', ()
   );
 });
 
-test('whatever else JSON.stringify accepts is written and read as by the built-in functions', () => {
+test('whatever else JSON.stringify accepts is written and read as by the built-in functions', async () => {
   const leaf = fc.oneof(
     fc.double({ noNaN: true, noDefaultInfinity: true }),
     fc.bigInt(-(10n ** 22n), 10n ** 22n).map(Number),
@@ -83,7 +83,7 @@ test('whatever else JSON.stringify accepts is written and read as by the built-i
     values: [leaf, leaf.map((each) => new Box(each)), converted, converted.map((each) => ({ toJSON: () => [each] }))],
     withNullPrototype: true,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(value, (content) => {
       const text = JSON.stringify([content]);
       assert.equal(stringifyJson([content]), text);
@@ -93,14 +93,14 @@ test('whatever else JSON.stringify accepts is written and read as by the built-i
   );
 });
 
-test('an integer keeps its digits at any position, and the rest of the text is read as by JSON.parse', () => {
+test('an integer keeps its digits at any position, and the rest of the text is read as by JSON.parse', async () => {
   const integer = fc.oneof(
     fc.bigInt(-(10n ** 30n), 10n ** 30n),
     fc.bigInt(2n ** 53n - 9n, 2n ** 53n + 9n),
     fc.bigInt(-(2n ** 63n), 2n ** 63n).map((id) => BigInt(String(Number(id)))),
   );
   const space = fc.string({ unit: fc.constantFrom(' ', '\n', '\t', '\r'), maxLength: 17 });
-  fc.assert(
+  await fc.assert(
     fc.property(integer, fc.json(), space, (id, other, gap) => {
       const expected = String(Number(id)) === String(id) ? Number(id) : id;
       assert.equal(parse(`${gap}${id}${gap}`), expected);
@@ -113,7 +113,7 @@ test('an integer keeps its digits at any position, and the rest of the text is r
   );
 });
 
-test('damaged text with a large integer is accepted exactly if JSON.parse accepts it', () => {
+test('damaged text with a large integer is accepted exactly if JSON.parse accepts it', async () => {
   const damage = fc.constantFrom('', ',', '"', '\\', '\n', '0', '-', '.', '}', 'e', '\u00a0');
   const isAccepted = (read: () => unknown): boolean => {
     try {
@@ -123,7 +123,7 @@ test('damaged text with a large integer is accepted exactly if JSON.parse accept
       return false;
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json({ stringUnit: 'grapheme-ascii' }), damage, fc.nat(), (other, inserted, at) => {
       const whole = `[1234567890123456789,${other}]`;
       const text = whole.slice(0, at % whole.length) + inserted + whole.slice((at % whole.length) + 1);

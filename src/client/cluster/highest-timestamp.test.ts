@@ -9,7 +9,7 @@ const NOW_MS = Date.UTC(2026, 4, 1);
 test("searchHighestTimestamps finds each partition's max timestamp with a bounded number of timestamp lookups", async () => {
   const timestamps = fc.array(fc.integer({ min: 0, max: 2 ** 45 }), { maxLength: 20 });
   await fc.assert(
-    fc.asyncProperty(fc.array(timestamps, { minLength: 1, maxLength: 3 }), async (logs) => {
+    fc.property(fc.array(timestamps, { minLength: 1, maxLength: 3 }), async (logs) => {
       let calls = 0;
       const findAt = async (requests: readonly OffsetRequest[]): Promise<FoundOffset[]> => {
         calls++;

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { fc } from './random-tests.test-support.ts';
 import { SimulatedClock } from './simulated-clock.test-support.ts';
 
-test('timers fire in the order of their due times, and with equal times in the order of creation', () => {
-  fc.assert(
+test('timers fire in the order of their due times, and with equal times in the order of creation', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(20), fc.boolean()), { maxLength: 60 }), (wanted) => {
       const clock = new SimulatedClock();
       const fired: number[] = [];

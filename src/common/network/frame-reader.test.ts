@@ -16,8 +16,8 @@ function prefix(size: number): Buffer {
   return bytes;
 }
 
-test('frames in chunks of any size are read completely and in order, and their budget is released', () => {
-  fc.assert(
+test('frames in chunks of any size are read completely and in order, and their budget is released', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ minLength: 1, maxLength: 700 }), { maxLength: 20 }),
       fc.iterator(fc.integer({ min: 1, max: 400 }), { minLength: Infinity }),
@@ -48,8 +48,8 @@ test('frames in chunks of any size are read completely and in order, and their b
   );
 });
 
-test('frames stay intact with direct reads into the frame buffer, and when the shared read buffer is overwritten', () => {
-  fc.assert(
+test('frames stay intact with direct reads into the frame buffer, and when the shared read buffer is overwritten', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ minLength: 1, maxLength: 20_000 }), { maxLength: 12 }),
       fc.iterator(fc.record({ bytes: fc.integer({ min: 1, max: 9000 }), inPlace: fc.boolean() }), {

@@ -6,8 +6,8 @@ import { readUuid, writeUuid } from './uuid-cache.ts';
 const anId = fc.uint8Array({ minLength: 16, maxLength: 16 }).map((bytes) => Buffer.from(bytes));
 
 describe('the UUID cache', () => {
-  it('converts like Buffer on a miss and on a hit, for more ids than its capacity', () => {
-    fc.assert(
+  it('converts like Buffer on a miss and on a hit, for more ids than its capacity', async () => {
+    await fc.assert(
       fc.property(fc.array(anId, { maxLength: 30 }), (ids) => {
         for (const id of [...ids, ...ids]) {
           const text = id.toString('base64url');

@@ -45,8 +45,8 @@ function zigzagBytes(value: number): number[] {
   return [...bytes, Number(raw)];
 }
 
-test('unsigned varints are read as they were written, and have the computed size', () => {
-  fc.assert(
+test('unsigned varints are read as they were written, and have the computed size', async () => {
+  await fc.assert(
     fc.property(
       uint32,
       (value) => void roundTrips(value, writeUnsignedVarint, readUnsignedVarint, sizeOfUnsignedVarint),
@@ -54,13 +54,13 @@ test('unsigned varints are read as they were written, and have the computed size
   );
 });
 
-test('signed varints and varlongs have the same bytes as in Kafka', () => {
-  fc.assert(
+test('signed varints and varlongs have the same bytes as in Kafka', async () => {
+  await fc.assert(
     fc.property(int32, (value) => {
       assert.deepEqual([...roundTrips(value, writeVarint, readVarint, sizeOfVarint)], zigzagBytes(value));
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(safe, (value) => {
       assert.deepEqual([...roundTrips(value, writeVarlong, readVarlong, sizeOfVarlong)], zigzagBytes(value));
     }),
@@ -78,8 +78,8 @@ test('a truncated or overlong varint is malformed', () => {
   assertMalformed(readVarlong, new Array(10).fill(0x80).concat([0]));
 });
 
-test('a varlong keeps all 64 bits, and one with more is malformed', () => {
-  fc.assert(
+test('a varlong keeps all 64 bits, and one with more is malformed', async () => {
+  await fc.assert(
     fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (wide) => {
       const value = wrapInt64(wide);
       const written = Buffer.alloc(10);

@@ -54,8 +54,8 @@ function assertSameAsGeneralDecoder(...parameters: ConstructorParameters<typeof 
   assert.deepEqual(scan(new RecordCursor(...parameters)), scan(general));
 }
 
-test('the fast path agrees with the general decoder on valid, corrupt and truncated records', () => {
-  fc.assert(
+test('the fast path agrees with the general decoder on valid, corrupt and truncated records', async () => {
+  await fc.assert(
     fc.property(batches, ({ records, firstDelta, damage, missingBytes, endsWithBuffer, ...timestamps }) => {
       const bytes = buildBatch({
         records: records.map((each, index) => ({ ...each, offsetDelta: firstDelta + index })),

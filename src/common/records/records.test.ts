@@ -40,8 +40,8 @@ const spec: fc.Arbitrary<BatchSpec> = fc.record({
   records: fc.array(record, { minLength: 1, maxLength: 12 }),
 });
 
-test('records round-trip with every codec', () => {
-  fc.assert(
+test('records round-trip with every codec', async () => {
+  await fc.assert(
     fc.property(spec, (given) => {
       const bytes = buildBatch(given);
       assert.equal(wholeBatchBytes(bytes, 0), bytes.length);
@@ -92,8 +92,8 @@ test('a batch without records can be read with every codec', () => {
   }
 });
 
-test('a record adds at most the estimated number of bytes to a batch', () => {
-  fc.assert(
+test('a record adds at most the estimated number of bytes to a batch', async () => {
+  await fc.assert(
     fc.property(fc.array(record, { maxLength: 20 }), (records) => {
       const writer = new BatchWriter();
       for (const each of records) {
@@ -117,8 +117,8 @@ test('the checksum detects every change of the bytes that it covers', () => {
   }
 });
 
-test('corrupt records cause CorruptRecords and no other error', () => {
-  fc.assert(
+test('corrupt records cause CorruptRecords and no other error', async () => {
+  await fc.assert(
     fc.property(
       spec,
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 5 }),
@@ -180,8 +180,8 @@ test('setting the append time changes the timestamps of all records and keeps th
   );
 });
 
-test('recompression keeps header and records for every pair of codecs', () => {
-  fc.assert(
+test('recompression keeps header and records for every pair of codecs', async () => {
+  await fc.assert(
     fc.property(spec, codec, (given, target) => {
       const bytes = Buffer.concat([Buffer.alloc(3), buildBatch(given)]);
       const result = recompress(bytes, 3, target);

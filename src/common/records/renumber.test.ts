@@ -20,7 +20,7 @@ const RULES = {
   segmentBytes: Infinity,
 } as const;
 
-test('renumbering changes nothing but the offset deltas', () => {
+test('renumbering changes nothing but the offset deltas', async () => {
   const bytes = fc.option(fc.uint8Array({ maxLength: 80 }));
   const record = fc.record({
     key: bytes,
@@ -30,7 +30,7 @@ test('renumbering changes nothing but the offset deltas', () => {
     gap: fc.integer({ min: 1, max: 3_000_000 }),
   });
   const codecs = fc.constantFrom(...Object.values(CODECS));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(record, { minLength: 1, maxLength: 20 }), codecs, codecs, (records, from, codec) => {
       const deltaAt = (index: number) => records.slice(0, index + 1).reduce((sum, { gap }) => sum + gap, 0);
       const spread = records.map((each, index) => ({ ...each, offsetDelta: deltaAt(index) }));

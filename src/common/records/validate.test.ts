@@ -233,7 +233,7 @@ test('a follower rejects offsets that do not increase, and reports the index of 
   assert.deepEqual([result.errorCode, result.batchIndex], [ErrorCode.CORRUPT_MESSAGE, 1]);
 });
 
-test('validation never throws, regardless of the input bytes', () => {
+test('validation never throws, regardless of the input bytes', async () => {
   const origins = fc.constantFrom<ValidationRules['origin']>('client', 'coordinator', 'replica');
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 120 }).map((content) => Buffer.from(content)),
@@ -243,7 +243,7 @@ test('validation never throws, regardless of the input bytes', () => {
       }),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(origins, bytes, fc.boolean(), (origin, content, compacted) => {
       const result = validateBatches(content, { ...RULES, origin, compacted, maxUncompressedBytes: 1 << 20 });
       if (result.ok) assert.ok(result.bytes <= content.length);

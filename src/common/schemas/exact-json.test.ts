@@ -10,9 +10,9 @@ test('numbers keep their precision', () => {
   assert.equal(stringifyExactJson(parseExactJson(text)), text);
 });
 
-test('parsing, rejecting and printing match the built-in JSON', () => {
+test('parsing, rejecting and printing match the built-in JSON', async () => {
   const damage = fc.constantFrom('', '', '', ',', '"', '\\', '\n', '0', '-', '.', '}', '/**/');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), fc.nat(), damage, (json, place, inserted) => {
       const text = json.slice(0, place % json.length) + inserted + json.slice(place % json.length);
       let expected: unknown;

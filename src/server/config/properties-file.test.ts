@@ -34,8 +34,8 @@ test('each property records the line number on which it starts', () => {
   );
 });
 
-test('parsing accepts any input', () => {
-  fc.assert(
+test('parsing accepts any input', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom('\\', '=', ' ', '\n', 'a', 'u', '#', ':') }), (text) => {
       for (const { name, value } of parseProperties(text))
         assert.ok(typeof name === 'string' && typeof value === 'string');
@@ -81,9 +81,11 @@ test('UTF-16 without a byte-order mark is rejected, with the cause', () => {
   }
 });
 
-test('any text in UTF-8 is decoded unchanged, and any bytes are decoded or rejected with a line', () => {
-  fc.assert(fc.property(fc.string({ unit: 'grapheme' }), (text) => decoded(Buffer.from(`a=${text}`)) === `a=${text}`));
-  fc.assert(
+test('any text in UTF-8 is decoded unchanged, and any bytes are decoded or rejected with a line', async () => {
+  await fc.assert(
+    fc.property(fc.string({ unit: 'grapheme' }), (text) => decoded(Buffer.from(`a=${text}`)) === `a=${text}`),
+  );
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       try {
         assert.doesNotMatch(decoded(Buffer.from(bytes)), /\0/);

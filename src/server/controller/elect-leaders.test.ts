@@ -119,14 +119,14 @@ test('rebalancing changes a thousand partitions at a time and reports that there
   assert.deepEqual([second.records.length, second.result], [1, false]);
 });
 
-test('rebalancing elects only in-sync replicas', () => {
+test('rebalancing elects only in-sync replicas', async () => {
   const partition = fc
     .tuple(fc.shuffledSubarray([1, 2, 3, 4], { minLength: 1 }), fc.nat(), fc.nat())
     .map(([replicas, size, leader]) => {
       const isr = replicas.slice(0, 1 + (size % replicas.length)).reverse();
       return { replicas, isr, leader: isr[leader % isr.length]! };
     });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(partition, { minLength: 1, maxLength: 8 }),
       fc.subarray([1, 2, 3, 4]),

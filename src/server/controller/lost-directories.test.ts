@@ -198,8 +198,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ do: fc.constantFrom('join', 'produce', 'tick', 'prefer') }) },
 );
 
-test('a leader has every acknowledged record, whatever happens to log directories', () => {
-  fc.assert(
+test('a leader has every acknowledged record, whatever happens to log directories', async () => {
+  await fc.assert(
     fc.property(options, fc.array(step, { maxLength: 40 }), (modelOptions, steps) => {
       const model = new Model(modelOptions);
       for (const each of steps) take(model, each);

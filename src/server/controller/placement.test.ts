@@ -12,7 +12,7 @@ function place(brokers: UsableBroker[], partitions: number, replicationFactor: n
   return placed;
 }
 
-test('replicas are on different brokers and racks, and the leader is active', () => {
+test('replicas are on different brokers and racks, and the leader is active', async () => {
   const brokers = fc
     .array(fc.record({ rack: fc.constantFrom('a', 'b', 'c', null), fenced: fc.boolean() }), {
       minLength: 1,
@@ -20,7 +20,7 @@ test('replicas are on different brokers and racks, and the leader is active', ()
     })
     .map((list) => list.map((parts, id) => ({ id, ...parts })))
     .filter((list) => list.some(({ fenced }) => !fenced));
-  fc.assert(
+  await fc.assert(
     fc.property(brokers, fc.nat(), fc.nat(11), (list, seed, factor) => {
       const replicationFactor = 1 + (factor % list.length);
       const byId = new Map(list.map((entry) => [entry.id, entry]));
@@ -43,14 +43,14 @@ function spread(brokers: readonly UsableBroker[], given: readonly number[]): num
 
 const leadersOf = (placed: readonly (readonly number[])[]): number[] => placed.map(([leader]) => leader!);
 
-test('leader and replica counts differ by at most one between brokers', () => {
+test('leader and replica counts differ by at most one between brokers', async () => {
   const shape = fc.record({
     count: fc.integer({ min: 1, max: 9 }),
     factor: fc.nat(8),
     partitions: fc.nat(70),
     seed: fc.nat(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(shape, ({ count, factor, partitions, seed }) => {
       const brokers = Array.from({ length: count }, (_, id) => broker(id));
       const placed = place(brokers, partitions, 1 + (factor % count), seed);
@@ -60,14 +60,14 @@ test('leader and replica counts differ by at most one between brokers', () => {
   );
 });
 
-test('racks of the same size get the same load, and so do their brokers', () => {
+test('racks of the same size get the same load, and so do their brokers', async () => {
   const shape = fc.record({
     racks: fc.integer({ min: 2, max: 4 }),
     size: fc.integer({ min: 1, max: 3 }),
     partitions: fc.nat(70),
     seed: fc.nat(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(shape, ({ racks, size, partitions, seed }) => {
       const brokers = Array.from({ length: racks * size }, (_, id) => broker(id, `rack-${id % racks}`));
       const placed = place(brokers, partitions, racks, seed);
@@ -77,7 +77,7 @@ test('racks of the same size get the same load, and so do their brokers', () => 
   );
 });
 
-test('brokers that share a host get one replica of a partition, and the same number of leaders', () => {
+test('brokers that share a host get one replica of a partition, and the same number of leaders', async () => {
   const shape = fc.record({
     hosts: fc.integer({ min: 1, max: 4 }),
     processes: fc.integer({ min: 1, max: 4 }),
@@ -85,7 +85,7 @@ test('brokers that share a host get one replica of a partition, and the same num
     racked: fc.boolean(),
     seed: fc.nat(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(shape, ({ hosts, processes, factor, racked, seed }) => {
       const brokers = Array.from({ length: hosts * processes }, (_, id) => {
         const host = id % hosts;

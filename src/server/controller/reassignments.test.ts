@@ -180,11 +180,11 @@ test('running reassignments are listed for all or some topics', () => {
   assert.deepEqual(named([0], 'none'), []);
 });
 
-test('after any sequence of reassignments, the partition has an in-sync leader and the last assignment', () => {
+test('after any sequence of reassignments, the partition has an in-sync leader and the last assignment', async () => {
   const brokers = [1, 2, 3, 4, 5];
   const target = fc.shuffledSubarray(brokers, { minLength: 1 });
   const step = fc.oneof(fc.record({ move: target }), fc.constant({ cancel: true }), fc.record({ synced: fc.nat(31) }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), target, (steps, last) => {
       let image = imageOf(FIVE);
       const check = (): void => {

@@ -50,7 +50,7 @@ test('patterns that cause catastrophic backtracking elsewhere match in linear ti
   }
 });
 
-test('patterns match like the JavaScript engine if both have the same syntax', () => {
+test('patterns match like the JavaScript engine if both have the same syntax', async () => {
   const atom = fc.constantFrom('a', 'b', '.', '[ab]', '[^a]', '\\d', '\\w', '-', '(a|b)', '(?:ab)', '\\b', '^', '$');
   const piece = fc.tuple(atom, fc.constantFrom('', '', '*', '+', '?', '{2}', '{1,2}'));
   const property = fc.property(
@@ -64,7 +64,7 @@ test('patterns match like the JavaScript engine if both have the same syntax', (
         assert.equal(pattern.matches(name), native.test(name), `${text} on ${name}, SLUICE_SEED=${freshSeed}`);
     },
   );
-  fc.assert(property, { seed: freshSeed, numRuns: atDepth({ quick: 300, thorough: 5000 }) });
+  await fc.assert(property, { seed: freshSeed, numRuns: atDepth({ quick: 300, thorough: 5000 }) });
 });
 
 test('deeply nested repetitions of an empty group are rejected as too large', () => {

@@ -27,9 +27,9 @@ it('reports no client address if the proxy is untrusted or does not forward one'
   );
 });
 
-it('ignores whatever the browser puts before the address that the proxy appends', () => {
+it('ignores whatever the browser puts before the address that the proxy appends', async () => {
   const claimed = fc.array(fc.oneof(fc.string(), fc.ipV4(), fc.ipV6(), fc.constant('10.0.0.1')), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(claimed, (hops) => {
       assert.equal(addressOf('10.0.0.1', [...hops, '192.0.2.7'].join(',')), '192.0.2.7');
       assert.notEqual(isIP(addressOf('10.0.0.1', hops.join(',')) ?? '::'), 0);

@@ -50,9 +50,9 @@ function names(delta: MetadataDelta) {
   };
 }
 
-test('the delta to a loaded snapshot contains everything that changed', () => {
+test('the delta to a loaded snapshot contains everything that changed', async () => {
   const steps = fc.array(fc.tuple(fc.nat(4), fc.nat(2)), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, steps, (before, between) => {
       const walk = (from: MetadataImage, kinds: readonly (readonly [number, number])[]): MetadataImage => {
         let image = from;

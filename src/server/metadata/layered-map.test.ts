@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { fc } from '../../common/base/random-tests.test-support.ts';
 import { LayeredMap } from './layered-map.ts';
 
-test('every version of a LayeredMap matches a plain Map with the same changes, even after later updates', () => {
+test('every version of a LayeredMap matches a plain Map with the same changes, even after later updates', async () => {
   const change = fc.tuple(fc.integer({ min: 0, max: 300 }), fc.option(fc.integer(), { nil: undefined }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(change, { maxLength: 40 }), { maxLength: 40 }), (batches) => {
       let layered = LayeredMap.empty<number, number>();
       const plain = new Map<number, number>();

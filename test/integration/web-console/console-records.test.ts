@@ -268,7 +268,7 @@ describe("the console's records API", () => {
     );
     const headers = fc.array(fc.record({ key: fc.string(), value: data }), { maxLength: 2 });
     const record = fc.record({ key: data, value: data, headers, timestamp: fc.integer({ min: 0, max: 1.7e12 }) });
-    const records = fc.sample(record, { numRuns: 200, seed: 7 });
+    const records = await fc.sample(record, { numRuns: 200, seed: 7 });
     await using producer = new ProducerCore(cluster);
     for (const each of records) producer.write({ ...each, topic: 'copy' });
     await producer.flush();

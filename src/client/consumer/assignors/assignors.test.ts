@@ -127,8 +127,8 @@ const groups = fc.record({
 });
 
 for (const assignor of ALL) {
-  test(`${assignor.name} assigns every partition to exactly one subscriber`, () => {
-    fc.assert(
+  test(`${assignor.name} assigns every partition to exactly one subscriber`, async () => {
+    await fc.assert(
       fc.property(groups, ({ counts, wants, alike }) => {
         const topics = new Map(counts.map((count, index) => [`t${index}`, count]));
         const members = wants.map((want, index) =>
@@ -155,8 +155,8 @@ for (const assignor of ALL) {
 }
 
 for (const assignor of [stickyAssignor, cooperativeStickyAssignor]) {
-  test(`${assignor.name} is balanced, and moves only as many partitions as necessary`, () => {
-    fc.assert(
+  test(`${assignor.name} is balanced, and moves only as many partitions as necessary`, async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 30 }),
         fc.integer({ min: 1, max: 6 }),

@@ -11,8 +11,8 @@ const size = fc
   .map(([pages, bytes]) => Math.max(0, pages * PAGE_BYTES + bytes));
 const step = fc.record({ at: size, length: fc.option(size, { freq: 3 }) });
 
-test('paged bytes behave like one buffer, and never mutate a buffer that was written', () => {
-  fc.assert(
+test('paged bytes behave like one buffer, and never mutate a buffer that was written', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 8 }), size, (steps, readAt) => {
       const paged = new PagedBytes();
       const model = Buffer.alloc((2 * MAX_PAGES + 1) * PAGE_BYTES);

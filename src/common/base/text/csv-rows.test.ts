@@ -10,10 +10,10 @@ function parse(text: string): string[][] {
   return parsed.filter((row) => row !== undefined);
 }
 
-test('quoted cells keep their quotes, separators and line breaks', () => {
+test('quoted cells keep their quotes, separators and line breaks', async () => {
   const cell = fc.string({ unit: fc.constantFrom('"', ',', ';', '\r', '\n', 'a') });
   const table = fc.array(fc.array(cell, { minLength: 1 }));
-  fc.assert(
+  await fc.assert(
     fc.property(table, fc.constantFrom(',', ';', '\t'), fc.constantFrom('\n', '\r\n'), (rows, separator, end) => {
       const all = [['key', 'value'], ...rows];
       const lines = all.map((row) => row.map((text) => `"${text.replaceAll('"', '""')}"`).join(separator));

@@ -119,9 +119,9 @@ for (const name of COMPRESSED) {
     assert.ok(process.memoryUsage().rss - before < 48 * 1024 * 1024);
   });
 
-  test(`${name} decompresses corrupt data or throws CorruptRecords`, () => {
+  test(`${name} decompresses corrupt data or throws CorruptRecords`, async () => {
     const valid = compress(codec, Buffer.concat([SENTENCE, ALPHABET, SENTENCE]));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(valid.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 }),
         fc.nat(valid.length),
@@ -140,8 +140,8 @@ for (const name of COMPRESSED) {
     );
   });
 
-  test(`${name} decompresses random bytes or throws CorruptRecords`, () => {
-    fc.assert(
+  test(`${name} decompresses random bytes or throws CorruptRecords`, async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (content) => {
         try {
           assert.ok(decompress(codec, Buffer.from(content), LIMIT).length <= LIMIT);

@@ -24,15 +24,15 @@ for (const [name, portable, native] of [
   ['Snappy', portableSnappy, snappy],
   ['LZ4', portableLz4, lz4],
 ] as const) {
-  test(`portable ${name} blocks interoperate with the native library`, () => {
+  test(`portable ${name} blocks interoperate with the native library`, async () => {
     const exchanges = (plain: Buffer): boolean =>
       plain.equals(native.uncompressSync(portable.compressSync(plain)) as Buffer) &&
       plain.equals(portable.uncompressSync(native.compressSync(plain)));
-    fc.assert(fc.property(contents, exchanges), RUNS);
+    await fc.assert(fc.property(contents, exchanges), RUNS);
     assert.ok(portable.compressSync(Buffer.alloc(30_000, 'order ')).length < 1500);
   });
 
-  test(`a corrupt ${name} block is either rejected or decoded exactly as by the native library`, () => {
+  test(`a corrupt ${name} block is either rejected or decoded exactly as by the native library`, async () => {
     const block = native.compressSync(Buffer.concat([noise(1, 70), noise(1, 70), Buffer.alloc(400), noise(2, 20)]));
     const agrees = (at: number, byte: number, cut: number): boolean => {
       const damaged = Buffer.from(block.subarray(0, block.length - cut));
@@ -46,7 +46,10 @@ for (const [name, portable, native] of [
       return plain.equals(native.uncompressSync(damaged) as Buffer);
     };
     const position = fc.integer({ min: 4, max: block.length - 4 });
-    fc.assert(fc.property(position, fc.nat(255), fc.constantFrom(0, 0, 1, 3), agrees), { ...RUNS, numRuns: 1000 });
+    await fc.assert(fc.property(position, fc.nat(255), fc.constantFrom(0, 0, 1, 3), agrees), {
+      ...RUNS,
+      numRuns: 1000,
+    });
   });
 }
 

@@ -110,9 +110,9 @@ test('the canonical and normalized texts of a random schema round-trip to a comp
     assert.deepEqual(avroFormat.compare(copy, schema), []);
   }));
 
-test('corrupt schema text either parses or is rejected as an invalid schema', () => {
+test('corrupt schema text either parses or is rejected as an invalid schema', async () => {
   const insertion = fc.oneof(fc.json({ maxDepth: 1 }), fc.constantFrom('', '"', '/*', '[', '}', '"__proto__"', '\\'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), fc.nat(), insertion, (seed, place, inserted) => {
       const schemas = new RandomSchemas(seededRandom(seed));
       const tokens = schemas.text(schemas.schema()).split(/("[^"]*")/);

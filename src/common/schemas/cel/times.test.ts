@@ -64,9 +64,9 @@ test('rules subtract Avro timestamps, and can still treat them as strings', () =
   });
 });
 
-test('a time is read back from its text, to the nanosecond', () => {
+test('a time is read back from its text, to the nanosecond', async () => {
   const nanos = fc.bigInt(-62_135_596_800n * 10n ** 9n, 253_402_300_799n * 10n ** 9n);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom('timestamp' as const, 'duration' as const), nanos, (kind, count) => {
       const parsed = Time.parse(String(new Time(kind, count)));
       assert.deepEqual([parsed?.kind, parsed?.nanos], [kind, count]);

@@ -114,9 +114,9 @@ for (const [draft, Oracle] of [
   // ajv deviates from the specification for `unevaluated…` and `contains`, so our validator is the oracle there.
   ['draft/2020-12', undefined],
 ] as const) {
-  test(`results for generated ${draft} schemas agree with ${Oracle ? 'ajv' : 'payload validation'}`, () => {
+  test(`results for generated ${draft} schemas agree with ${Oracle ? 'ajv' : 'payload validation'}`, async () => {
     const [isLatest, hasOracle] = [Oracle !== Ajv, Oracle !== undefined];
-    const samples = Array.from(fc.sample(values(2), 250), (value) => ({
+    const samples = (await fc.sample(values(2), 250)).map((value) => ({
       value,
       payload: Buffer.from(JSON.stringify(value)),
     }));
@@ -162,7 +162,7 @@ for (const [draft, Oracle] of [
       },
     );
     const numRuns = atDepth({ quick: 100, thorough: 4000 });
-    fc.assert(property, { numRuns, includeErrorInReport: true });
+    await fc.assert(property, { numRuns });
     assert.ok(compatible > numRuns / 2 && compatible < 1.8 * numRuns, `${compatible} of ${2 * numRuns} are compatible`);
   });
 }

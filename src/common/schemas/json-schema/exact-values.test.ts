@@ -129,7 +129,7 @@ function comparable(value: unknown): unknown {
 const isLossy = (value: unknown): boolean =>
   (LOSSY as unknown[]).includes(value) || (typeof value === 'object' && Object.values(value ?? {}).some(isLossy));
 
-test("values round-trip through a schema and its next version, or serialization fails with the field's name", () => {
+test("values round-trip through a schema and its next version, or serialization fails with the field's name", async () => {
   const cases = shapes(3).chain((shape) => fc.tuple(fc.constant(shape), fc.array(shape.values, { minLength: 5 })));
   const property = fc.property(cases, ([shape, fields]) => {
     const [writer, reader] = [parse(closed({ field: shape.schema })), parse(closed({ field: shape.successor }))];
@@ -142,7 +142,7 @@ test("values round-trip through a schema and its next version, or serialization 
           assert.deepEqual(comparable(each.codec().decode(encode())), comparable({ field }));
     }
   });
-  fc.assert(property, { numRuns: atDepth({ quick: 60, thorough: 5000 }) });
+  await fc.assert(property, { numRuns: atDepth({ quick: 60, thorough: 5000 }) });
 });
 
 test('a number beyond 2^53 is written with the digits that it prints', () => {

@@ -16,7 +16,7 @@ import { parseMappingRules } from './principal-mapping.ts';
 const NAME = '1.2.840.113549.1.9.1=#16086240782e74657374,CN=bob';
 const EARLIER = 'emailAddress=b@x.test,CN=bob';
 
-test('the principal name that earlier releases derived from a certificate is accepted as an alias', () => {
+test('the principal name that earlier releases derived from a certificate is accepted as an alias', async () => {
   const id = fc.constantFrom(
     '2.5.4.3',
     '2.5.4.5',
@@ -34,7 +34,7 @@ test('the principal name that earlier releases derived from a certificate is acc
     const earlier = new X509Certificate(certificate).subject.split('\n').reverse().join(',');
     assert.ok(spellingsOf(certificateSubject(certificate)).includes(earlier), earlier);
   };
-  fc.assert(fc.property(fc.array(part, { minLength: 1, maxLength: 3 }), check), { seed: 1, numRuns: 200 });
+  await fc.assert(fc.property(fc.array(part, { minLength: 1, maxLength: 3 }), check), { seed: 1, numRuns: 200 });
 });
 
 test('an alias never matches a different certificate subject', () => {

@@ -122,7 +122,7 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
     assert.ok(cpuTime(() => readKeyStore(store('slow.p12', 'secret'))) < 25 * native);
   });
 
-  it('are either read or cleanly rejected if a byte is corrupted', () => {
+  it('are either read or cleanly rejected if a byte is corrupted', async () => {
     run(
       'openssl',
       'pkcs12',
@@ -148,7 +148,9 @@ describe('key and trust stores', { skip: !hasOpenssl && 'openssl is not installe
         assert.equal((error as { code?: string }).code, 'KEY_STORE_UNREADABLE', String(error));
       }
     };
-    fc.assert(fc.property(fc.nat(file.content.length - 1), fc.integer({ min: 1, max: 255 }), damage), { seed: 1 });
+    await fc.assert(fc.property(fc.nat(file.content.length - 1), fc.integer({ min: 1, max: 255 }), damage), {
+      seed: 1,
+    });
   });
 
   it('yield the newest certificate for a key', () => {

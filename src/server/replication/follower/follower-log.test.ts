@@ -77,9 +77,9 @@ function reconcile(follower: Log, leader: Log): number {
 }
 
 describe('a diverging follower', () => {
-  it('keeps exactly the records that both logs have in common', () => {
+  it('keeps exactly the records that both logs have in common', async () => {
     const history = fc.array(fc.constantFrom(0, 0, 0, 1, 1, 2), { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(history, history, history, (shared, ours, theirs) => {
         // The logs continue in different epochs, because an epoch has only one leader.
         const common = rising(shared, 0);

@@ -79,8 +79,8 @@ function parse(side: Side, stream: Buffer, sizes: readonly number[] = [stream.le
 }
 
 for (const side of ['leader', 'follower'] as const) {
-  it(`gives the ${side} the same frames, however the bytes are split`, () => {
-    fc.assert(
+  it(`gives the ${side} the same frames, however the bytes are split`, async () => {
+    await fc.assert(
       fc.property(FRAMES_FOR[side], chunkSizes, (frames, sizes) => {
         const stream = Buffer.concat(frames.map(([frame]) => frame));
         assert.deepEqual(
@@ -91,9 +91,9 @@ for (const side of ['leader', 'follower'] as const) {
     );
   });
 
-  it(`reads or rejects damaged frames for the ${side}, and fails in no other way`, () => {
+  it(`reads or rejects damaged frames for the ${side}, and fails in no other way`, async () => {
     const damage = fc.array(fc.tuple(fc.nat(150), fc.nat(255)), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(FRAMES_FOR[side], chunkSizes, damage, (frames, sizes, changes) => {
         const stream = Buffer.concat([heartbeatFrame(), ...frames.map(([frame]) => frame)]);
         for (const [at, value] of changes) stream[at % stream.length] = value;

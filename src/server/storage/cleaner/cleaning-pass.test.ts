@@ -31,13 +31,13 @@ function clean(bytes: Buffer, options: Pick<PassOptions, 'slots' | 'from' | 'upT
   return { latest: pass.latest, kept: entriesOf(out.bytes.subarray(0, out.length)) };
 }
 
-test('a record is dropped only for a newer indexed one, wherever the dirty range, the bitmap and the key map end', () => {
+test('a record is dropped only for a newer indexed one, wherever the dirty range, the bitmap and the key map end', async () => {
   const logs = fc.array(fc.array(fc.nat(9), { minLength: 1, maxLength: 8 }), {
     minLength: 1,
     maxLength: 40,
     size: 'max',
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       logs,
       fc.integer({ min: 2, max: 100 }),

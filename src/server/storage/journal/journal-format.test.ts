@@ -29,8 +29,8 @@ function encode(list): Buffer {
   return finishCommit(commit, at, ROUND);
 }
 
-test('a commit fills whole blocks, decodes to its entries, and belongs to one round', () => {
-  fc.assert(
+test('a commit fills whole blocks, decodes to its entries, and belongs to one round', async () => {
+  await fc.assert(
     fc.property(entries, (list) => {
       const blocks = encode(list);
       assert.equal(blocks.length % BLOCK_BYTES, 0);
@@ -43,8 +43,8 @@ test('a commit fills whole blocks, decodes to its entries, and belongs to one ro
   );
 });
 
-test('a commit with a flipped bit or a missing end is invalid', () => {
-  fc.assert(
+test('a commit with a flipped bit or a missing end is invalid', async () => {
+  await fc.assert(
     fc.property(entries, fc.nat(), (list, place) => {
       const commit = commitAt(encode(list), ROUND)!;
       assert.equal(commitAt(commit.subarray(0, place % commit.length), undefined), undefined);
@@ -54,8 +54,8 @@ test('a commit with a flipped bit or a missing end is invalid', () => {
   );
 });
 
-test('entries stay within their commit, whatever its bytes are', () => {
-  fc.assert(
+test('entries stay within their commit, whatever its bytes are', async () => {
+  await fc.assert(
     fc.property(bytes(200), (content) => {
       const commit = Buffer.concat([
         Buffer.alloc(COMMIT_HEADER_BYTES),

@@ -124,15 +124,15 @@ function changed(bytes: Buffer, edits: readonly [number, number][]): Buffer {
   return copy;
 }
 
-test('arbitrary custom metadata yields either a prefix that it contains or none', () => {
-  fc.assert(
+test('arbitrary custom metadata yields either a prefix that it contains or none', async () => {
+  await fc.assert(
     fc.property(changes, fc.nat(CUSTOM_METADATA.length), (edits, length) => {
       assert.ok((recordedPrefix(changed(CUSTOM_METADATA, edits).subarray(0, length)) ?? '').length <= length);
     }),
   );
 });
 
-test("every segment's object names parse, and a mutated name parses only if it is a valid segment name", () => {
+test("every segment's object names parse, and a mutated name parses only if it is a valid segment name", async () => {
   const id = fc.stringMatching(/^[\w-]{22}$/);
   const names = fc.record({
     topic: fc.stringMatching(/^[\w.-]{1,249}$/),
@@ -142,7 +142,7 @@ test("every segment's object names parse, and a mutated name parses only if it i
     segmentId: id,
     kind: fc.constantFrom('log', 'indexes', 'rsm-manifest'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(names, changes, (name, edits) => {
       const key = objectName(name, name.kind);
       assert.deepEqual(parseObjectName(key), { ...name });
@@ -153,14 +153,14 @@ test("every segment's object names parse, and a mutated name parses only if it i
   );
 });
 
-test('a mutated manifest is either rejected with its object name or describes a valid segment', () => {
+test('a mutated manifest is either rejected with its object name or describes a valid segment', async () => {
   const whole = encodeManifest(SEGMENT, INDEXES);
   const values = [...whole.toString().matchAll(/(?<=:)[^,{}]+/g)];
   const withValue = fc.tuple(fc.constantFrom(...values), fc.json()).map(([{ index, 0: old }, value]) => {
     return Buffer.concat([whole.subarray(0, index), Buffer.from(value), whole.subarray(index + old.length)]);
   });
   const withBytes = changes.map((edits) => changed(whole, edits));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(withValue, withBytes), (bytes) => {
       try {
         const { segment, indexes } = decodeManifest(NAME, bytes);

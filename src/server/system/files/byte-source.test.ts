@@ -37,7 +37,7 @@ describe('readLines', () => {
 
   it('yields the same lines however the input is split into chunks', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.string({ unit: fc.constantFrom('a', '-', '+') })),
         fc.constantFrom('-', '--', '-+-', '--+'),
         async (chunks, delimiter) => {

@@ -160,9 +160,9 @@ function changed(bytes: Buffer, edits: readonly [number, number][]): Buffer {
   return copy;
 }
 
-test('a segment with any timestamp round-trips, because producers may send nanoseconds', () => {
+test('a segment with any timestamp round-trips, because producers may send nanoseconds', async () => {
   const timestamps = fc.bigInt(-1n, 2n ** 63n - 1n).map(Number);
-  fc.assert(
+  await fc.assert(
     fc.property(timestamps, fc.maxSafeNat(), fc.uint8Array(), (maxTimestampMs, offset, custom) => {
       const segment = { ...segmentOf(offset, offset), maxTimestampMs, customMetadata: Buffer.from(custom) };
       assert.deepEqual(decodeEvent(encodeAddition(segment)), { kind: 'addition', segment });
@@ -170,14 +170,14 @@ test('a segment with any timestamp round-trips, because producers may send nanos
   );
 });
 
-test('a mutated record is either rejected or describes a segment with valid object names', () => {
+test('a mutated record is either rejected or describes a segment with valid object names', async () => {
   const property = fc.property(fc.constantFrom(...Object.values(KAFKA)), changes, (hex, edits) => {
     const event = decodeEvent(changed(Buffer.from(hex, 'hex'), edits));
     if (event.kind !== 'addition') return;
     assert.equal(parseObjectName(objectName(event.segment, 'log'))?.topic, event.segment.topic);
     assert.ok(event.segment.sizeBytes >= 0 && Number.isSafeInteger(event.segment.endOffset));
   });
-  fc.assert(property, { numRuns: 2000 });
+  await fc.assert(property, { numRuns: 2000 });
 });
 
 test('a mutated cache file returns either the original blocks or none', () => {
@@ -188,7 +188,7 @@ test('a mutated cache file returns either the original blocks or none', () => {
   };
   const content = fc.uint8Array({ minLength: 1 }).map((bytes) => Buffer.from(bytes));
   return fc.assert(
-    fc.asyncProperty(content, content, changes, async (page, root, edits) => {
+    fc.property(content, content, changes, async (page, root, edits) => {
       const block = await use(async (file) => {
         const appended = file.append(page);
         await file.commit(root);

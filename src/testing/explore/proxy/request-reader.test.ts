@@ -35,7 +35,7 @@ function readAll(reader: RequestReader, chunks: readonly Buffer[]) {
   };
 }
 
-test('finds the statements of a PostgreSQL session regardless of chunk boundaries', () => {
+test('finds the statements of a PostgreSQL session regardless of chunk boundaries', async () => {
   const insert = 'INSERT INTO ledger VALUES (?)';
   const ends = fc.uniqueArray(fc.oneof(fc.nat(150), fc.nat(SESSION.length)));
   const property = fc.property(ends, (drawn) => {
@@ -46,16 +46,16 @@ test('finds the statements of a PostgreSQL session regardless of chunk boundarie
       summaries: ['BEGIN', insert, insert, `COMMIT after ${insert}`],
     });
   });
-  fc.assert(property, PARAMETERS);
+  await fc.assert(property, PARAMETERS);
 });
 
-test('malformed bytes pass unchanged, except for an incomplete message at the end', () => {
+test('malformed bytes pass unchanged, except for an incomplete message at the end', async () => {
   const property = fc.property(fc.array(fc.uint8Array()), (drawn) => {
     const chunks = [STARTUP, ...drawn.map((each) => Buffer.from(each))];
     const { bytes } = readAll(new RequestReader(), chunks);
     assert.deepEqual(bytes, Buffer.concat(chunks).subarray(0, bytes.length));
   });
-  fc.assert(property, PARAMETERS);
+  await fc.assert(property, PARAMETERS);
 });
 
 test('with TLS or an unknown protocol, a request is a write after a response', () => {

@@ -51,7 +51,7 @@ test('the history store returns appended samples, even after restarts', async ()
     maxLength: 20,
   });
   await fc.assert(
-    fc.asyncProperty(samples, fc.nat(20), async (list, restartAt) => {
+    fc.property(samples, fc.nat(20), async (list, restartAt) => {
       for (const number of [0, 1]) disk.remove(fixture.file(number));
       let store = await fixture.open();
       for (const [index, values] of list.entries()) {

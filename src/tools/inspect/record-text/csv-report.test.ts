@@ -47,18 +47,18 @@ test('ordinary numbers and text are not marked in a report', () => {
   for (const text of ['null', "'a", 'base64:', '007 Road']) assert.equal(row('n', JSON.stringify({ n: text })), text);
 });
 
-test('every path that the console offers selects its field', () => {
-  fc.assert(
+test('every path that the console offers selects its field', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.string(), (outer, inner) => {
       assert.equal(row(`value${stepTo(outer)}${stepTo(inner)}`, JSON.stringify({ [outer]: { [inner]: 1 } })), '1');
     }),
   );
 });
 
-test('any list of columns is either valid or rejected with INVALID_ARGUMENT', () => {
+test('any list of columns is either valid or rejected with INVALID_ARGUMENT', async () => {
   for (const list of ['', ' ', 'a,,b', 'items[0]', 'value.', 'value["a', 'a,'.repeat(501)])
     assert.throws(() => new CsvReport(list), { code: 'INVALID_ARGUMENT' }, list);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...'a.,[]"\'\\ u', '["', '"]') }), (list) => {
       try {
         row(list, '{"a":1}');

@@ -9,9 +9,9 @@ test('decodes JSON escapes, except for characters that are invisible or must be 
     assert.equal(readableJson(text), text);
 });
 
-test('decoding escapes preserves the JSON value', () => {
+test('decoding escapes preserves the JSON value', async () => {
   const unit = fc.oneof(fc.string({ unit: 'binary', maxLength: 1 }), fc.constantFrom('\\', '"', 'uc11c', '\ud83d'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), (text) => {
       const escaped = text.replace(/[^u\dc]/g, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`);
       for (const json of [`"${escaped}"`, JSON.stringify(text)]) assert.equal(JSON.parse(readableJson(json)), text);

@@ -17,8 +17,8 @@ test('returns members and elements verbatim and in order', () => {
   assert.deepEqual([membersOf('{ }'), elementsOf('[ ]')], [[], []]);
 });
 
-test('extracted members and elements agree with JSON.parse', () => {
-  fc.assert(
+test('extracted members and elements agree with JSON.parse', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.constantFrom(undefined, 2), (values, space) => {
       const array = JSON.stringify(values, undefined, space);
       assert.deepEqual(

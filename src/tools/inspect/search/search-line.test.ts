@@ -32,12 +32,12 @@ test('parses a search as terms followed by a condition or text', () => {
   }
 });
 
-test('search parameters round-trip through the query syntax', () => {
+test('search parameters round-trip through the query syntax', async () => {
   const text = fc.string({
     unit: fc.constantFrom('a', ' ', '"', '\\', '=', '\n', 'key:', 'value.', ' == '),
     maxLength: 5,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.record({ text, key: text, value: text, header: text, filter: text }),
       fc.boolean(),

@@ -72,7 +72,7 @@ function subscribedPartitionCount({ counts, wants }: Shape): number {
 const sizeOf = (assignment: GroupAssignment, memberId: string): number =>
   [...(assignment.get(memberId) ?? NO_PARTITIONS).values()].reduce((sum, partitions) => sum + partitions.size, 0);
 
-function check(title: string, property: fc.IPropertyWithHooks<[Shape]>): void {
+function check(title: string, property: fc.Property<[Shape]>): void {
   test(title, () => fc.assert(property, { seed: freshSeed, numRuns: RUNS }));
 }
 

@@ -21,8 +21,8 @@ const batches = fc.array(
   { minLength: 1, maxLength: 5 },
 );
 
-test('a filter finds the records in the requested offset range whose fields match the search strings', () => {
-  fc.assert(
+test('a filter finds the records in the requested offset range whose fields match the search strings', async () => {
+  await fc.assert(
     fc.property(batches, text, text, text, fc.option(text), fc.nat(4), (logs, key, value, name, header, from) => {
       let baseOffset = 0;
       const expected: number[] = [];

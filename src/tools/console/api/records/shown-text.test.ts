@@ -88,9 +88,9 @@ function selections(bytes: Buffer, start: number, length: number): string[] {
   return [shown, ...shown.split('\n'), range([...shown]).join('')].map(visibleText);
 }
 
-test('searching for text copied from a displayed record finds that record', () => {
+test('searching for text copied from a displayed record finds that record', async () => {
   const records = fc.array(record, { minLength: 2, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(records, fc.nat(), fc.integer({ min: 1, max: 30 }), fc.boolean(), (log, start, length, ignoresCase) => {
       const offset = start % log.length;
       const { key, value, headers } = log[offset]!;
@@ -107,14 +107,14 @@ test('searching for text copied from a displayed record finds that record', () =
   );
 });
 
-test('conditions on field paths match the record, and their negations do not', () => {
+test('conditions on field paths match the record, and their negations do not', async () => {
   const conditions = (path: string, value: unknown): string[] =>
     typeof value === 'object' && value !== null
       ? Object.entries(value).flatMap(([name, each]) =>
           conditions(Array.isArray(value) ? `${path}[${name}]` : `${path}.${name}`, each),
         )
       : [`${path.slice(1)} == ${JSON.stringify(value)}`];
-  fc.assert(
+  await fc.assert(
     fc.property(jsonWith(fc.constantFrom('items', 'b', 'r', 'size', 'type', 'values', 'map', '_id')), (value) => {
       const line = conditions('', value).join(' && ');
       fc.pre(line !== '');

@@ -32,8 +32,8 @@ test('schemaless Protobuf decoding keys fields by number', () => {
   }
 });
 
-test('arbitrary bytes either decode to JSON or fail with a reason', () => {
-  fc.assert(
+test('arbitrary bytes either decode to JSON or fail with a reason', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ max: 40 }), (bytes) => {
       const part = decodeAs('raw_protobuf', Buffer.from(bytes));
       assert.ok(part.kind === 'failed' ? part.reason !== '' : typeof JSON.parse(part.json) === 'object');
