@@ -32,7 +32,8 @@ test('every package names the minimum in `engines`', () => {
   }
 });
 
-for (const version of ['20.20.2', '24.24.0']) {
+// 20.14 lacks more built-ins than the later releases of its line, such as `zlib.crc32`.
+for (const version of ['20.14.0', '24.24.0']) {
   test(`the CLI, the build and every import name the required version on Node ${version}`, async (context) => {
     const node = requireToolchain(context, await findRuntime('node', version));
     if (node === undefined) return;

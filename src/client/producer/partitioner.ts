@@ -1,5 +1,6 @@
 /** Partitioners choose the partition for records that do not specify one. */
-import { crc32 } from 'node:zlib';
+// A named import of `crc32` would fail on an old Node before the version check can run.
+import zlib from 'node:zlib';
 import type { Random } from '../../common/base/random.ts';
 import { partitionOfKey } from '../../common/records/murmur2.ts';
 import type { TopicInfo } from '../cluster/metadata-cache.ts';
@@ -61,7 +62,7 @@ const NO_KEY = Buffer.alloc(0);
 
 /** Uses CRC-32 of the key, like `consistent` of librdkafka. All records without a key go to one partition. */
 export function consistentPartitioner(): Partitioner {
-  return (topic, key) => crc32(key ?? NO_KEY) % topic.partitions.length;
+  return (topic, key) => zlib.crc32(key ?? NO_KEY) % topic.partitions.length;
 }
 
 /** Uses `byKey` for records with a key, and random partitions for others. `emptyIsNone` treats empty keys like missing ones. */
