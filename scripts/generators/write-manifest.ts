@@ -27,6 +27,7 @@ const manifest = {
     'CHANGELOG.md',
     'SECURITY.md',
     'docs',
+    '!docs/internals',
     'deploy/sluice.service',
   ],
 };
