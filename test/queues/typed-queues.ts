@@ -6,4 +6,7 @@ export async function misuseQueues(client: Client): Promise<void> {
   await client.queue<number, number>('shared').process(async () => 'text');
   // @ts-expect-error The queue has no such name.
   await client.namedQueue<{ count: number; greet: string }>('named').add(0, { name: 'toString' });
+  await client.queue<number>('later').add(0, { at: Temporal.Now.instant() });
+  // @ts-expect-error Of Temporal's types, only an instant is accepted.
+  await client.queue<number>('later').add(0, { at: Temporal.Now.zonedDateTimeISO() });
 }

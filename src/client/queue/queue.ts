@@ -1,4 +1,5 @@
 /** The public queue interface. `job-queue.ts` implements it, and is loaded only by applications that use a queue. */
+import type { Instant } from '../../common/base/instant.ts';
 import type { Health, HealthOptions } from '../base/health.ts';
 import type { Serde } from '../base/serializers.ts';
 import type { ProducerOptions } from '../producer/options.ts';
@@ -199,8 +200,11 @@ export interface AddOptions {
   readonly headers?: OutgoingRecord<string, unknown>['headers'];
   /** The minimum delay before the job runs. Requires a Sluice broker. */
   readonly delayMs?: number;
-  /** The earliest time the job can run, as a date or milliseconds since the epoch. Requires a Sluice broker. */
-  readonly at?: Date | number;
+  /**
+   * The earliest time the job can run, as a `Date`, a `Temporal.Instant` or milliseconds since the epoch. Requires a Sluice
+   * broker.
+   */
+  readonly at?: Date | Instant | number;
 }
 
 export interface NewJob<V> extends AddOptions {
