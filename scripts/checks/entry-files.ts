@@ -16,7 +16,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     protobuf/model protobuf/protobuf-format protobuf/well-known protobuf/well-known-values avro/unions
     json-schema/schema-node json-schema/values`,
   'common/security': `* oauth/* quotas/* sasl/* tls/certificate-authority tls/distinguished-name
-    tls/principal-mapping tls/stores tls/tls-options`,
+    tls/principal-mapping tls/public-authorities tls/stores tls/tls-options`,
   'client/admin': `*`,
   'client/base': `*`,
   'client/cluster': `api-versions broker-connection cluster committed-offsets coordinator-link
