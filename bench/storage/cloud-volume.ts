@@ -63,7 +63,7 @@ if (![1, 3].includes(nodeCount) || !systems.every((name) => Object.hasOwn(SYSTEM
 /** By system, the results of each round. */
 const results = new Map<string, Record<string, number>[]>(systems.map((name) => [name, []]));
 for (let round = 0; round < Number(flags.rounds); round++) {
-  for (const [name, rounds] of results) rounds.push(await measure(...SYSTEMS[name]!));
+  for (const [name, rounds] of results) rounds.push(await measure(name));
 }
 const markdown = [resultTable(), ...(flags.operations ? [] : [goalTable()])].join('\n\n');
 writeResults(
@@ -76,7 +76,8 @@ writeResults(
   undefined,
 );
 
-async function measure(product: Product, settings: Readonly<Record<string, string>>): Promise<Record<string, number>> {
+async function measure(system: string): Promise<Record<string, number>> {
+  const [product, settings] = SYSTEMS[system]!;
   await using volume = await mountCloudVolume(nodeCount);
   await using steps = new AsyncDisposableStack();
   const started = await startNodes(product, nodeCount === 1 ? 'one node' : 'three nodes', {
@@ -85,17 +86,23 @@ async function measure(product: Product, settings: Readonly<Record<string, strin
   });
   const nodes = steps.adopt(started, () => started.remove());
   await nodes.waitUntilServing();
-  return await (flags.operations ? measureOperations(nodes) : measureSpread(nodes));
+  return await (flags.operations ? measureOperations(nodes) : measureSpread(nodes, system));
 }
 
-async function measureSpread(nodes: Nodes): Promise<Record<string, number>> {
+async function measureSpread(nodes: Nodes, system: string): Promise<Record<string, number>> {
   await nodes.topic('events', 200);
   await using producer = startSpreadProducer(classPath, nodes.bootstrap, 'events');
   const run = (rate: number | 'max' | 'sync', duration = seconds / 4) => {
     execFileSync('sync');
     return producer.run(rate, duration);
   };
-  for (const rate of ['sync', RATE, 'max'] as const) await run(rate, Math.min(5, seconds / 4));
+  const warmUpSeconds = Math.min(5, seconds / 4);
+  if (system === 'kafka-fsync') {
+    // It cannot keep up with the other loads, and would take minutes to drain them.
+    await run('sync', 3 * warmUpSeconds);
+    return { [ONE_SENDER]: (await run('sync')).recordsPerSecond };
+  }
+  for (const rate of ['sync', RATE, 'max'] as const) await run(rate, warmUpSeconds);
   const [sender, paced, flatOut] = [await run('sync'), await run(RATE, seconds), await run('max')];
   return {
     [P50]: paced.p50Ms,
@@ -121,10 +128,11 @@ async function measureOperations(nodes: Nodes): Promise<Record<string, number>> 
 }
 
 function valuesOf(system: string, measure: string): number[] {
-  return results.get(system)?.map((round) => round[measure]!) ?? [];
+  return results.get(system)?.flatMap((round) => round[measure] ?? []) ?? [];
 }
 
 function withRange(values: readonly number[]): string {
+  if (values.length === 0) return '';
   const range = values.length > 1 ? ` (${formatNumber(Math.min(...values))}–${formatNumber(Math.max(...values))})` : '';
   return formatNumber(median(values)) + range;
 }

@@ -115,6 +115,21 @@ test('restore-strays skips a partition with new records, unless --replace marks 
   assert.match(found.stdout, /has 1 stray log with /, 'the new record still exists');
 });
 
+test('restore-strays does not set a log aside while the journal has its latest records', async (context) => {
+  const { nodes, sluice } = await damagedNode(context, 'written');
+  await nodes.follow(1, RESTORE);
+  await nodes.start(1);
+  // A log's first write creates its token, and goes to its own segment only.
+  for (const input of ['a\n', 'b\n', 'c\n']) await sluice.output(['produce', 'orders', '--partition', '0'], { input });
+  await nodes.kill(1);
+  const replace = [...COMMAND, '--replace', '--only', 'orders', '--execute'];
+  assert.match((await sluice.run(replace)).stderr, /orders-0 would be set aside, .* only in the journal/);
+  await nodes.start(1);
+  await nodes.stop(1);
+  await sluice.output(replace);
+  await assertRestored(nodes);
+});
+
 for (const damage of ['healthy', 'reordered', 'metadata-dir'] as const) {
   test(`topics are recreated if the metadata is permanently lost (${damage})`, async (context) => {
     const { nodes, path, sluice } = await damagedNode(

@@ -856,7 +856,7 @@ export class LogManager {
 
   async #closeDirectory(directory: LogDirectory, brokerEpoch: number): Promise<void> {
     for (const log of directory.logs.values()) log.writes.start();
-    await directory.journal.files.stop();
+    const journalStopped = directory.journal.files.stop();
     await directory.writer.drain();
     const logs = [...directory.logs.values()];
     if (!directory.online || !directory.loaded) {
@@ -864,6 +864,7 @@ export class LogManager {
       directory.abandon();
       return;
     }
+    await journalStopped;
     await this.#checkpointHighWatermarks(directory);
     await directory.syncInBulk({ closing: true });
     let clean = directory.loaded && directory.online && !directory.isSuspect;

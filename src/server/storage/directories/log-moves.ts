@@ -194,6 +194,7 @@ export class LogMoves {
     const { move, source } = this.#entries.get(name)!;
     try {
       this.#fileSystem.rename(old, move.current.directory);
+      this.#fileSystem.syncDirectory(source.path);
     } catch (error) {
       this.#entries.delete(name);
       move.future.abandon();

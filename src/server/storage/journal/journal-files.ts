@@ -142,8 +142,8 @@ export class JournalFiles {
     for (const name of JOURNAL_FILES) await this.#attempt(() => this.#createIfAbsent(`${this.#directory}/${name}`));
     await this.#fillSpare();
     // This comes last, so that the other file is ready to take over.
-    const [current] = this.#writable;
-    if (current !== undefined && this.#isOld(current)) this.seal(current);
+    const old = this.#writable.findLast((file) => this.#isOld(file));
+    if (old !== undefined) this.seal(old);
   }
 
   async #attempt(work: () => Promise<void>, file?: JournalFile): Promise<void> {

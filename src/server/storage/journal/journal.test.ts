@@ -157,6 +157,16 @@ describe('the files', () => {
     assert.equal(world.disk.operations, operations);
   });
 
+  test('lose the old entries of a full file even if the other one gets none', async () => {
+    for (const count of [COMMITS_PER_FILE - 1, COMMITS_PER_FILE, COMMITS_PER_FILE + 1]) {
+      const { world, log } = await journaled([...numbered(count - 1), 'secret']);
+      await world.settle(MAX_AGE_MS / 2);
+      await world.write(log, 'later');
+      await world.settle(MAX_AGE_MS / 2 + 3000);
+      assert.equal(world.journalHas('record 1'), false, `${count} commits`);
+    }
+  });
+
   test('take at most a sixteenth of the free space', async () => {
     for (const [freeBytes, expected] of [
       [2 ** 24, 2 ** 20],
@@ -240,6 +250,15 @@ describe('replay', () => {
       .writeSync([buildBatch({ records, baseOffset: 1, leaderEpoch: 0 })], durableBytes);
     await world.start();
     assert.deepEqual(world.values(), ['first', 'other'.repeat(20)]);
+  });
+
+  test('keeps a segment that a release without a journal has rewritten since the crash', async () => {
+    const { world, crash } = await journaled(['second']);
+    const records = [{ key: Buffer.from('k'), value: Buffer.from('other'.repeat(100)), timestamp: 1 }];
+    crash().replaceFile(SEGMENT, buildBatch({ records, baseOffset: 0, leaderEpoch: 0 }));
+    await world.start();
+    assert.deepEqual(world.values(), ['other'.repeat(100)]);
+    assert.match(JSON.stringify(world.problems), /another program has changed their log/);
   });
 
   test('creates no segment and leaves no hole', async () => {

@@ -58,10 +58,11 @@ export async function replayJournal(
   const isKept = (path: string): boolean =>
     targets.some(({ failure, files }) => failure !== undefined && files.has(path));
   // Recovery may truncate the restored logs, and the next replay must not undo that.
-  for (const target of targets)
-    if ([...target.files].some(isKept)) await attempt(target, () => removeToken(target, fileSystem));
+  if (paths.some(isKept)) for (const target of targets) await attempt(target, () => removeToken(target, fileSystem));
   for (const path of paths) if (!isKept(path)) await fileSystem.removeAsync(path);
   await fileSystem.syncDirectoryAsync(directory);
+  for (const { name } of targets.filter(({ hasDiverged }) => hasDiverged))
+    logger.warn('Ignoring journal entries, because another program has changed their log since the crash', { name });
   if (targets.length > 0) logger.info('Replayed the journal', { logs: targets.length });
   return new Map(targets.flatMap(({ name, failure }) => (failure === undefined ? [] : [[name, failure]])));
 }
@@ -141,9 +142,12 @@ function restore(target: Target, { baseOffset, position, batches }: StoredEntry,
   if (target.failure !== undefined || target.hasDiverged || (fileSystem.sizeOf(path) ?? -1) < position) return;
   const file = fileSystem.openExisting(path);
   try {
-    const stored = Buffer.allocUnsafe(batches.length);
-    const isIntact = file.readSync(stored, position) === batches.length && stored.equals(batches);
-    const length = isIntact ? batches.length : bytesBeforeOtherBatch(file, position, batches);
+    const buffer = Buffer.allocUnsafe(batches.length);
+    const stored = buffer.subarray(0, file.readSync(buffer, position));
+    const isIntact = stored.equals(batches);
+    // A power failure usually leaves zeros in the place of the missing bytes.
+    const hasOtherBytes = !isIntact && stored.some((byte, at) => byte !== 0 && byte !== batches[at]);
+    const length = hasOtherBytes ? bytesBeforeOtherBatch(file, position, batches) : batches.length;
     if (length < batches.length) target.hasDiverged = true;
     else if (!isIntact) mark('journal restores batches');
     target.segments.add(path);
@@ -161,6 +165,7 @@ function restore(target: Target, { baseOffset, position, batches }: StoredEntry,
 
 /** A stored batch with the same checksum is overwritten too, because the checksum does not cover its base offset. */
 function bytesBeforeOtherBatch(file: FileHandle, position: number, batches: Buffer): number {
+  if (isInsideBatch(file, position)) return 0;
   const size = file.size();
   const header = Buffer.allocUnsafe(batch.BATCH_HEADER_BYTES);
   for (let at = 0; at < batches.length && position + at + header.length <= size; at += batch.batchBytes(batches, at)) {
@@ -173,6 +178,15 @@ function bytesBeforeOtherBatch(file: FileHandle, position: number, batches: Buff
     if (matchesChecksum(other, 0)) return at;
   }
   return batches.length;
+}
+
+/** Everything before an entry was durable, so only another program can have written a batch across its beginning. */
+function isInsideBatch(file: FileHandle, position: number): boolean {
+  const header = Buffer.allocUnsafe(batch.BATCH_HEADER_BYTES);
+  let at = 0;
+  while (at < position && file.readSync(header, at) === header.length && batch.batchBytes(header, 0) >= header.length)
+    at += batch.batchBytes(header, 0);
+  return at > position;
 }
 
 async function syncSegments(targets: readonly Target[], dependencies: ReplayDependencies): Promise<void> {
