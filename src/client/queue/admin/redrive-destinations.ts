@@ -10,7 +10,6 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import { checkTopic } from '../queue-definition.ts';
 import { storedDeadLetterTopic } from './dead-letter-topic.ts';
 import { sharePartitionsIfAny } from './queue-counts.ts';
-import type { RedriveRequest } from './redrive.ts';
 
 export interface Refusal {
   readonly reason: string;
@@ -18,7 +17,11 @@ export interface Refusal {
   readonly staysPending: boolean;
 }
 
-type Request = Pick<RedriveRequest, 'group' | 'to' | 'signal'>;
+interface Request {
+  readonly group: string;
+  readonly to?: string | readonly string[];
+  readonly signal?: AbortSignal;
+}
 
 export class RedriveDestinations {
   /** The topics that the group reads, and those that the user has allowed. */

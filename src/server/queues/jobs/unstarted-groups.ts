@@ -12,7 +12,7 @@ import { holdsCopies } from '../../../common/records/delivery-time.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import { sizeOf } from '../group-partition/record-ranges.ts';
-import { UnreadJobs } from '../share/unread-jobs.ts';
+import { UnreadJobs } from '../group-partition/unread-jobs.ts';
 import { cancelledRanges } from './cancelled-jobs.ts';
 import { type GroupStartDependencies, resetOffset } from './group-start.ts';
 import type { UnstartedCounts } from './ledger-types.ts';

@@ -45,11 +45,11 @@ import type { QueueCounts } from '../group-partition/queue-counts.ts';
 import { firstTimestampAt, Warming } from '../group-partition/read-batches.ts';
 import { RecordState } from '../group-partition/record-ranges.ts';
 import { errorForMember, isFencing, STATE_RETRY_MS } from '../group-partition/share-state-errors.ts';
+import { type UnreadCount, UnreadJobs } from '../group-partition/unread-jobs.ts';
 import { Acquisition, needsWholeMember, nextReadOffset, readableEndOffset } from './acquisition.ts';
 import { Deliveries } from './deliveries.ts';
 import { provenEndOffset } from './inherited-state.ts';
 import { storedEndOffset } from './share-window.ts';
-import { type UnreadCount, UnreadJobs } from './unread-jobs.ts';
 
 export interface SharePartitionDependencies extends GroupPartitionDependencies {
   readonly windowLimit: StateLimit;

@@ -1,6 +1,6 @@
 /**
- * Counts the jobs beyond a share partition's window on a topic with delayed delivery. The distance to the log end
- * offset would count each delayed record twice: once as the original and once as its copy. Counts are cached per offset
+ * Counts the jobs in a range of the log that a group has not read. The distance to the log end offset would include a queue's
+ * state records, and count each delayed record twice: once as the original and once as its copy. Counts are cached per offset
  * range ("stretch"), so later calls read only the two ends.
  */
 import type { Clock } from '../../../common/base/clock.ts';
