@@ -367,7 +367,7 @@ describe('replay', () => {
     const findings = [];
     await world.run(verifyDirectory('/a', { onFinding: (finding) => findings.push(finding) }, crash()));
     assert.deepEqual(
-      findings.filter(({ severity }) => severity === 'error'),
+      findings.filter(({ severity }) => severity !== 'note'),
       [],
     );
     assert.match(findings.at(-1).problem, /a replay of the journal is pending.* 1 partition /);

@@ -105,7 +105,7 @@ export async function verifyPartition(
   // Snapshots within the log's offset range are normal, and come from background flushes.
   for (const offset of [...snapshots].filter((each) => each < first || each > log.next))
     reportStraySnapshot(`${directory}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`, findings);
-  checkEpochs(directory, log, findings, fileSystem);
+  checkEpochs(context, log, findings, fileSystem);
   findings.flush();
   return { firstOffset: first, endOffset: log.next, segments: bases.length, batches: log.batches };
 }
@@ -209,7 +209,8 @@ function compareProducers(
   }
 }
 
-function checkEpochs(directory: string, log: LogProgress, findings: Findings, fileSystem: FileSystem): void {
+function checkEpochs(context: PartitionContext, log: LogProgress, findings: Findings, fileSystem: FileSystem): void {
+  const { directory, cleanShutdown, recoveryPoint } = context;
   const path = `${directory}/${LEADER_EPOCH_FILE}`;
   const recovery = 'remove the file, and the next startup rebuilds the epochs from the batches';
   try {
@@ -220,6 +221,8 @@ function checkEpochs(directory: string, log: LogProgress, findings: Findings, fi
       findings.add({ severity: 'warning', path, problem: `epoch ${entry.epoch} is not in ascending order`, recovery });
     }
     for (const { epoch, offset } of log.epochStarts) {
+      // Only a flush writes the file, and recovery reads the later epochs from the batches.
+      if (!cleanShutdown && offset >= recoveryPoint) continue;
       const known = entries.find((entry) => entry.epoch === epoch);
       // The first epoch begins at the log's start offset.
       if (known !== undefined && (known.startOffset <= offset || known === entries[0])) continue;
