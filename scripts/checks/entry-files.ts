@@ -61,8 +61,8 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'server/connections': `client-places connection connection-limits connection-quotas listener peer-certificate probe
     reply-queue request-order session-slots nodes/*`,
   'server/controller': `activation api-error controller default-replication delegation-tokens duplicates
-    eligible-leaders internal-topics log-directories partition-quota partition-rules queues reassignments registration
-    replica-hosts storable-names topic-names`,
+    eligible-leaders internal-topics log-directories min-isr-feature partition-quota partition-rules queues reassignments
+    registration replica-hosts storable-names topic-names`,
   'server/coordinator': `pattern group/classic/classic-group group/classic/member group/classic/rebalance group/group
     group/group-coordinator group/group-shard group/group-type group/modern/consumer/consumer-groups
     group/modern/consumer/describe group/modern/modern-group group/modern/partitions group/modern/request-error
