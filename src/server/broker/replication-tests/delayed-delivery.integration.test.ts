@@ -189,7 +189,7 @@ describe('delayed delivery', () => {
   });
 
   it('rebuilds its index when an unclean election has replaced the log', async () => {
-    const cluster = await start();
+    const cluster = await start({ 'min.insync.replicas': '1' });
     cluster.kill(3);
     cluster.controller.fence(3);
     await pass(cluster, 100);

@@ -117,7 +117,16 @@ for (const name of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
   if (name === 'gzip') continue;
   test(`a small batch of very many ${name} blocks is accepted, but not decompressed on the event loop`, async (t) => {
     const plain = batchOf([Buffer.alloc(500)], CODECS.none);
-    const parts = Array.from(plain.subarray(BATCH_HEADER_BYTES), (byte) => compress(codec, Buffer.of(byte)));
+    const bytes = [...plain.subarray(BATCH_HEADER_BYTES)];
+    // An LZ4 batch must be a single frame, so this one has a stored block for each byte.
+    const parts =
+      name === 'lz4'
+        ? [
+            Buffer.from('04224d18604082', 'hex'),
+            ...bytes.map((byte) => Buffer.of(1, 0, 0, 0x80, byte)),
+            Buffer.alloc(4),
+          ]
+        : bytes.map((byte) => compress(codec, Buffer.of(byte)));
     assert.equal(await countThreadJobs(t, [withRecordBytes(plain, 0, codec, Buffer.concat(parts))]), 1);
   });
 }
