@@ -128,6 +128,19 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
     assert.deepEqual(await valuesOf('prices'), ['10']);
   });
 
+  it('are all sent, once, even if thousands for a compacted or missing topic lie between them', async () => {
+    await admin.createTopics([{ name: 'sales' }, { name: 'stock', configs: { 'cleanup.policy': 'compact' } }]);
+    const origins = ['stock', 'sales', 'deleted', 'sales'];
+    await client
+      .producer()
+      .sendAll(Array.from({ length: 4000 }, (_, at) => unnamed('shop-failed', origins[at % 4]!, at)));
+    const request = { group: 'shop', topic: 'shop-failed', to: origins };
+    assert.partialDeepStrictEqual(await admin.redriveDeadLetters(request), { sent: 2000, skippedCount: 2000 });
+    const again = await admin.redriveDeadLetters(request);
+    assert.deepEqual([again.sent, again.skipped[0]?.offset], [0, 0]);
+    assert.deepEqual([(await valuesOf('sales')).length, await valuesOf('stock')], [2000, []]);
+  });
+
   it('need exactly the documented permissions on three secured brokers', async () => {
     const needed = [
       ['describe', 'group', 'shipping'],

@@ -81,6 +81,15 @@ describe('a share group without a stored dead-letter topic', { timeout: 60_000 }
     assert.equal((await admin.redriveDeadLetters({ group: 'indexing' })).sent, 1);
   });
 
+  it('keeps a dead letter pending until --to allows a topic whose offsets were deleted', async () => {
+    for (const topic of ['returns', 'refunds']) await fail(client, 'support', topic);
+    await eventually(async () => assert.ok((await admin.deleteShareGroupOffsets('support', ['refunds']))[0]!.ok));
+    const { sent, skipped } = await admin.redriveDeadLetters({ group: 'support' });
+    assert.deepEqual([sent, /no offsets in refunds/.test(skipped[0]!.reason)], [1, true]);
+    assert.equal((await admin.listDeadLetters('support')).letters.length, 1);
+    assert.equal((await admin.redriveDeadLetters({ group: 'support', to: 'refunds' })).sent, 1);
+  });
+
   it('opts out with an empty name, which deadLetterTopic: false stores', async () => {
     await alter(client, 'group', 'careless', { [`${PREFIX}topic.name`]: '' });
     await fail(client, 'careless', 'clicks');

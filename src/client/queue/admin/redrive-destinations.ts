@@ -13,8 +13,11 @@ import { sharePartitionsIfAny } from './queue-counts.ts';
 
 export interface Refusal {
   readonly reason: string;
-  /** The next redrive considers the dead letter again, because another option or config may allow it. */
-  readonly staysPending: boolean;
+  /**
+   * Whether the next redrive considers the dead letter again. One that `to` would allow must never be passed over. One that no
+   * option allows must never keep the others from being sent.
+   */
+  readonly staysPending: 'always' | 'if-room' | 'never';
 }
 
 interface Request {
@@ -33,6 +36,7 @@ export class RedriveDestinations {
   readonly #allowed: ReadonlySet<string>;
   readonly #described = new Map<string, Promise<{ readonly partitions: number; readonly isRefused: boolean }>>();
   readonly #queues = new Map<string, Promise<boolean>>();
+  #storedTopic: Promise<string | undefined> | undefined;
 
   /** Rejects with GROUP_ID_NOT_FOUND if there is no destination. */
   static async of(cluster: Cluster, request: Request): Promise<RedriveDestinations> {
@@ -67,14 +71,15 @@ export class RedriveDestinations {
   /** Rejects if the user may not find out whether the topic is compacted. */
   async refusalOf({ topic, partition }: TopicPartition): Promise<Refusal | undefined> {
     const name = partitionName(topic, partition);
-    const pending = (reason: string): Refusal => ({ reason, staysPending: true });
     if (!this.#sharePartitions.has(name) && !this.#allowed.has(topic)) {
-      if (this.#sharePartitions.size > 0) return { reason: `the group does not read ${name}`, staysPending: false };
-      return pending(`the group has no offsets in ${topic}. If the record came from there, allow the topic with --to`);
+      if (await this.#hasStoredTopic()) return { reason: `the group does not read ${name}`, staysPending: 'never' };
+      const reason = `the group has no offsets in ${topic}. If the record came from there, allow the topic with --to`;
+      return { reason, staysPending: 'always' };
     }
     const { partitions, isRefused } = await this.#describe(topic);
-    if (partition >= partitions) return pending(`${name} does not exist`);
-    return isRefused ? pending(`${topic} is compacted, so the old value would overwrite a newer one`) : undefined;
+    if (partition >= partitions) return { reason: `${name} does not exist`, staysPending: 'if-room' };
+    if (!isRefused) return undefined;
+    return { reason: `${topic} is compacted, so the old value would overwrite a newer one`, staysPending: 'if-room' };
   }
 
   /** Whether an earlier redrive, which may have allowed other topics, could have written to the partition. */
@@ -110,8 +115,10 @@ export class RedriveDestinations {
   async #hasStoredTopic(): Promise<boolean> {
     if (this.#sharePartitions.size === 0) return false;
     const { group, signal } = this.#request;
-    const stored = storedDeadLetterTopic(this.#cluster, group, signal);
-    return !!(await stored.catch(recoverWith(undefined, 'GROUP_AUTHORIZATION_FAILED')));
+    this.#storedTopic ??= storedDeadLetterTopic(this.#cluster, group, signal).catch(
+      recoverWith(undefined, 'GROUP_AUTHORIZATION_FAILED'),
+    );
+    return !!(await this.#storedTopic);
   }
 
   async #isCompacted(name: string): Promise<boolean> {

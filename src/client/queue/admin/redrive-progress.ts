@@ -112,22 +112,30 @@ export class RedriveProgress {
     this.#sentAlone = this.#with(offsets);
   }
 
+  /** Whether the page's pending dead letters leave half of the stored progress for gaps that must be tracked. */
+  hasSpareRoomForPage(page: HandledPage): boolean {
+    return this.#fitsPage(page, MAX_METADATA_LENGTH / 2);
+  }
+
   /** Throws if the pending dead letters would split the progress into too many ranges to store. */
   checkRoomForPage(page: HandledPage): void {
-    const { ranges } = advanced(this.nextOffset, [...this.#sentAlone, ...rangesOf(page)]);
-    if (fits(ranges) || textOf(ranges).length <= textOf(this.#sentAlone).length) return;
+    if (this.#fitsPage(page, MAX_METADATA_LENGTH)) return;
     throw new SluiceError(
       'OFFSET_METADATA_TOO_LARGE',
       'redrive stopped because too many refused dead letters are pending',
       {
-        remedy:
-          'Allow their topics with --to, or delete them with "sluice topics delete-records". A dry run shows why they are refused.',
+        remedy: 'If they came from the topics that they name, allow those with --to. A dry run shows the topics.',
       },
     );
   }
 
   addPage(page: HandledPage): void {
     this.#sentAlone = merged([...this.#sentAlone, ...rangesOf(page)]);
+  }
+
+  #fitsPage(page: HandledPage, maxLength: number): boolean {
+    const { ranges } = advanced(this.nextOffset, [...this.#sentAlone, ...rangesOf(page)]);
+    return fits(ranges, maxLength) || textOf(ranges).length <= textOf(this.#sentAlone).length;
   }
 
   #with(offsets: readonly Offset[]): Range[] {
@@ -160,8 +168,8 @@ export class RedriveProgress {
   }
 }
 
-function fits(ranges: readonly Range[]): boolean {
-  return REDRIVE_MARK.length + textOf(ranges).length + MAX_OPEN_PAGE_LENGTH <= MAX_METADATA_LENGTH;
+function fits(ranges: readonly Range[], maxLength = MAX_METADATA_LENGTH): boolean {
+  return REDRIVE_MARK.length + textOf(ranges).length + MAX_OPEN_PAGE_LENGTH <= maxLength;
 }
 
 /** Moves `offset` past the ranges that adjoin it, and returns the others. */

@@ -61,7 +61,7 @@ export interface RedriveResult {
   readonly skippedCount: number;
   /**
    * The first 1000 dead letters that could not be sent. They remain in the topic and can be selected later. Those whose
-   * destination is compacted, missing or needs `to` are also considered by the next redrive.
+   * destination needs `to` are also considered by the next redrive, unless the group has a stored dead-letter topic name.
    */
   readonly skipped: readonly { readonly partition: number; readonly offset: Offset; readonly reason: string }[];
   /** The names of up to 10 other queues whose dead letters were encountered, if any. Use `from` to redrive them. */
@@ -219,8 +219,9 @@ class Redrive {
     progress.nextOffset = first;
     for await (const page of pagesOf(this.#read(bounds, first, before))) {
       const deadLetters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownDeadLetter(record)));
-      const { allowed, pending } = await this.#admit(bounds, deadLetters);
+      const { allowed, pending, mustStayPending } = await this.#admit(bounds, deadLetters);
       const handled = { first, last: page.at(-1)!.offset, pending };
+      if (!progress.hasSpareRoomForPage(handled)) handled.pending = mustStayPending;
       progress.checkRoomForPage(handled);
       await this.#send(bounds, progress, allowed);
       progress.addPage(handled);
@@ -258,17 +259,19 @@ class Redrive {
     return [];
   }
 
-  /** Skips the dead letters whose destination is refused. `pending` has the offsets of those that must stay unhandled. */
+  /** Skips the dead letters whose destination is refused. `pending` has the offsets of those that should stay unhandled. */
   async #admit({ partition }: Bounds, deadLetters: readonly FoundDeadLetter[]) {
     const allowed: FoundDeadLetter[] = [];
     const pending: Offset[] = [];
+    const mustStayPending: Offset[] = [];
     for (const found of deadLetters) {
       const refusal = await this.#destinations.refusalOf(found.letter);
       if (refusal === undefined) allowed.push(found);
       else this.skip(partition, found.record.offset, refusal.reason);
-      if (refusal?.staysPending) pending.push(found.record.offset);
+      if (refusal !== undefined && refusal.staysPending !== 'never') pending.push(found.record.offset);
+      if (refusal?.staysPending === 'always') mustStayPending.push(found.record.offset);
     }
-    return { allowed, pending };
+    return { allowed, pending, mustStayPending };
   }
 
   async #save(at: Bounds, progress: RedriveProgress): Promise<void> {
