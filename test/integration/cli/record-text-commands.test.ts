@@ -11,6 +11,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -119,6 +120,13 @@ describe('consume --output', () => {
       assert.deepEqual([readFileSync(path, 'utf8'), statSync(path).mode & 0o777], [`${ORDER}\n`, 0o640]);
       rmSync(other);
     }
+    assert.deepEqual(temporaryFiles(), []);
+  });
+
+  it('fills an empty file that the calling program has open', async () => {
+    await using file = await open(path, 'w+');
+    await sluice.output(['consume', 'orders', '-o', ':end', '-O', path]);
+    assert.equal(await file.readFile('utf8'), `${ORDER}\n`);
     assert.deepEqual(temporaryFiles(), []);
   });
 

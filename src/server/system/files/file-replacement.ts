@@ -34,12 +34,13 @@ export class FileReplacement {
 
   /**
    * Returns false if the file can only be overwritten in place, which is not atomic: it has other hard links or another owner, is
-   * mounted into a container, or is in a read-only directory.
+   * mounted into a container, or is in a read-only directory. An empty file is overwritten too, because it is usually a temporary
+   * file or redirected output, whose creator still has it open and would not see a new one.
    */
   async #rename(): Promise<boolean> {
     try {
-      const { nlink, uid, gid, mode } = await stat(this.#target);
-      if (nlink > 1) return false;
+      const { nlink, size, uid, gid, mode } = await stat(this.#target);
+      if (nlink > 1 || size === 0) return false;
       await this.handle.chown(uid, gid);
       await this.handle.chmod(mode & PERMISSION_BITS);
       await rename(this.#temporary, this.#target);
