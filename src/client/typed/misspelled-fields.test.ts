@@ -3,7 +3,14 @@ import { test } from 'node:test';
 import { rejectMisspelledFields } from './misspelled-fields.ts';
 
 const RECORD = { topic: 'orders', value: 'a' };
-const MISTAKES = { Key: 'key', kye: 'key', header: 'headers', timeStamp: 'timestamp', partitionId: 'partition' };
+const MISTAKES = {
+  Key: 'key',
+  kye: 'key',
+  PartitionKey: 'key',
+  header: 'headers',
+  timeStamp: 'timestamp',
+  partitionId: 'partition',
+};
 
 test('a near miss of an absent field is rejected, and partitionKey always is', () => {
   for (const [name, field] of Object.entries(MISTAKES)) {

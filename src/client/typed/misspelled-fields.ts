@@ -21,7 +21,7 @@ export function rejectMisspelledFields(record: object): void {
 }
 
 function checkExtraField(record: Readonly<Record<string, unknown>>, name: string): void {
-  const field = name === 'partitionKey' ? 'key' : lookalikeOf(name);
+  const field = lookalikeOf(name);
   if (field === '' || !Object.hasOwn(record, name) || record[name] === undefined) return;
   if (name !== 'partitionKey' && record[field] !== undefined) return;
   const message = `a record cannot be sent: it has the unknown field ${name}; did you mean ${field}?`;
@@ -32,7 +32,7 @@ function lookalikeOf(name: string): string {
   if (name.length > MAX_NAME_LENGTH) return '';
   let field = lookalikes.get(name);
   if (field === undefined) {
-    field = nearestName(name, RECORD_FIELDS) ?? '';
+    field = name.toLowerCase() === 'partitionkey' ? 'key' : (nearestName(name, RECORD_FIELDS) ?? '');
     lookalikes.set(name, field);
   }
   return field;
