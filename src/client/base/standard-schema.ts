@@ -32,21 +32,25 @@ export function parseWith(schema: StandardSchema, value: unknown, note = ''): un
   }
   const { issues } = result;
   if (issues === undefined) return result.value;
-  const { path = [], message = 'is not valid' } = issues[0] ?? {};
-  const steps = Array.from(path, (step) => String(typeof step === 'object' ? step.key : step));
+  const { message = 'is not valid' } = issues[0] ?? {};
   const others = issues.length > 1 ? ` (and ${issues.length - 1} more)` : '';
-  throw Object.assign(new Error(`${['$', ...steps].join('.')}: ${message}${others}${note}`), { issues });
+  throw Object.assign(new Error(`${['$', ...stepsOf(issues[0])].join('.')}: ${message}${others}${note}`), { issues });
 }
 
-export function acceptedBy(schema: StandardSchema): (value: unknown) => boolean {
+/** Returns a function that gives the schema's output for a value, or the paths of the parts that it rejects. */
+export function trying(schema: StandardSchema): (value: unknown) => { output?: unknown; rejected?: string[][] } {
   return (value) => {
     try {
-      parseWith(schema, value);
-      return true;
-    } catch {
-      return false;
+      // A transformation may change the value in place.
+      return { output: parseWith(schema, structuredClone(value)) };
+    } catch (error) {
+      return { rejected: (error as Result | undefined)?.issues?.map(stepsOf) ?? [[]] };
     }
   };
+}
+
+function stepsOf(issue: SchemaIssue | undefined): string[] {
+  return Array.from(issue?.path ?? [], (step) => String(typeof step === 'object' ? step.key : step));
 }
 
 /** Returns the result of `write` if the schema accepts both the value and what a consumer will `read` back. */

@@ -14,7 +14,7 @@ import { compileRules, type RuleCheck } from '../../common/schemas/rules.ts';
 import type { ClientLog } from '../base/client-log.ts';
 import { asSluiceError, invalidOption } from '../base/errors.ts';
 import type { ContentPlace } from '../base/serializers.ts';
-import { acceptedBy, parseWith, type StandardSchema } from '../base/standard-schema.ts';
+import { parseWith, type StandardSchema, trying } from '../base/standard-schema.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { builtInRegistry, noRegistry } from './built-in-registry.ts';
 import { generatedDecoder, withGeneratedFiles } from './generated-protobuf.ts';
@@ -158,7 +158,7 @@ export class SerdeSchemas {
     const json = schema.parsed instanceof JsonSchema ? schema.parsed : undefined;
     this.#rejectUncheckedPatterns(schema);
     this.#warn(subject, json?.warnings(checkFormats) ?? schema.warnings());
-    const codec = json?.codec({ checkFormats, libraryAccepts: standard && acceptedBy(standard) });
+    const codec = json?.codec({ checkFormats, trySchema: standard && trying(standard) });
     return new PartEncoder(this.#part, schema, { message, framing, id, guid, codec, ruleSet, skipRules, standard });
   }
 
@@ -275,7 +275,7 @@ export class SerdeSchemas {
     const own = this.#own;
     const { standard } = this.#settings;
     if (writer.parsed instanceof JsonSchema)
-      return writer.parsed.codec({ ...this.#settings, libraryAccepts: standard && acceptedBy(standard) });
+      return writer.parsed.codec({ ...this.#settings, trySchema: standard && trying(standard) });
     if (own === undefined) return written;
     if (own.parsed.type === 'AVRO') {
       const { subject } = this.#settings;

@@ -289,3 +289,16 @@ test('json(schema) accepts a bigint only if its field also accepts a number', as
     ids.map((id) => ({ id })),
   );
 });
+
+test('a large number in one field does not change the digits of the IDs in others', async () => {
+  const [printed, binary] = [1790000000000000300n, 1790000000000000256n];
+  const event = { times: [1799430000123000000], id: printed, other: binary };
+  await send('large-numbers', jsonSchema({ schema: { type: 'object' } }), event);
+  const zod = z.looseObject({ times: z.array(z.number()), id: z.coerce.bigint() });
+  const caught = zod.extend({ times: z.array(z.number().catch(0)) });
+  for (const schema of [zod, caught, v.looseObject({ times: v.array(v.number()) })])
+    assert.deepEqual(await read('large-numbers', jsonSchema({ schema })), [event]);
+
+  const renamed = z.preprocess((each: typeof event) => ({ last: each.times.pop() }), z.object({ last: z.number() }));
+  assert.deepEqual(await read('large-numbers', jsonSchema({ schema: renamed })), [{ last: event.times[0] }]);
+});

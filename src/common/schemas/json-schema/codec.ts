@@ -7,8 +7,9 @@ import type { SchemaCodec } from '../format.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
 import { ValueError } from '../value-error.ts';
 import type { SchemaGraph } from './build-nodes.ts';
+import { forLibrary, type TrySchema } from './library-values.ts';
 import { PlainCheck } from './plain-check.ts';
-import { forLibrary, forProgram, fromProgram, type LongNumbers } from './program-values.ts';
+import { forProgram, fromProgram, type LongNumbers } from './program-values.ts';
 import { ALWAYS, type SchemaNode } from './schema-node.ts';
 import { Budget, TooMuchWork, Validator } from './validator.ts';
 import { PATTERN_REMEDY } from './warnings.ts';
@@ -32,8 +33,8 @@ export interface JsonCodecOptions {
   readonly validate?: boolean;
   readonly checkFormats?: boolean;
   readonly longNumbers?: LongNumbers;
-  /** Whether the application's validation library accepts a decoded value. See `forLibrary`. */
-  readonly libraryAccepts?: (value: unknown) => boolean;
+  /** Set if the application has a validation library. See `forLibrary`. */
+  readonly trySchema?: TrySchema;
 }
 
 export class JsonSchemaCodec implements SchemaCodec {
@@ -42,7 +43,7 @@ export class JsonSchemaCodec implements SchemaCodec {
   readonly #baseSteps: number;
   readonly #checksFormats: boolean;
   readonly #longNumbers: LongNumbers;
-  readonly #libraryAccepts: JsonCodecOptions['libraryAccepts'];
+  readonly #trySchema: TrySchema | undefined;
   readonly #plain: PlainCheck;
 
   constructor(graph: SchemaGraph, name: string | undefined, options: JsonCodecOptions) {
@@ -51,7 +52,7 @@ export class JsonSchemaCodec implements SchemaCodec {
     this.#baseSteps = BASE_STEPS + STEPS_PER_NODE * graph.places.length;
     this.#checksFormats = options.checkFormats ?? false;
     this.#longNumbers = options.longNumbers ?? 'fail';
-    this.#libraryAccepts = options.libraryAccepts;
+    this.#trySchema = options.trySchema;
     this.#plain = new PlainCheck(this.#root, MAX_STEPS, this.#checksFormats);
   }
 
@@ -64,8 +65,8 @@ export class JsonSchemaCodec implements SchemaCodec {
     if (this.#plain.accepts(plain, true)) return plain;
     const value = this.#decode(bytes.subarray(start), exactNumberOf);
     try {
-      const accepts = this.#libraryAccepts;
-      return accepts ? forLibrary(value, this.#longNumbers, accepts) : forProgram(value, this.#longNumbers);
+      const trySchema = this.#trySchema;
+      return trySchema ? forLibrary(value, this.#longNumbers, trySchema) : forProgram(value, this.#longNumbers);
     } catch (error) {
       throw this.#failed('DESERIALIZATION_FAILED', error);
     }

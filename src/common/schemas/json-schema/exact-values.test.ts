@@ -161,7 +161,7 @@ test('a validation library gets an integer as a number that could change its dig
   const payload = Buffer.from('[1000000000000000000,1790000000000000256,1790000000000000300,1790000000000000301]');
   const decode = (isAccepted: boolean) =>
     parse({})
-      .codec({ libraryAccepts: () => isAccepted })
+      .codec({ trySchema: (output) => (isAccepted ? { output } : { rejected: [[]] }) })
       .decode(payload);
   assert.deepEqual(decode(true), [1e18, 1790000000000000256n, 1790000000000000300n, 1790000000000000301n]);
   assert.deepEqual(decode(false), [1e18, 1790000000000000300, 1790000000000000300, 1790000000000000301n]);

@@ -57,33 +57,6 @@ export function forProgram(
   throw new ValueError(`a number cannot hold ${clipText(value.text)}; set longNumbers to 'string' or 'round'`);
 }
 
-/**
- * Like `forProgram`, for a validation library, where `z.number()` rejects a bigint. A number beyond 2^53 has two sets of digits: those
- * that it prints, and its binary value. If the stored integer is only one of them, the number would change in a later conversion, so
- * the application gets it only if its schema rejects the bigint.
- */
-export function forLibrary(
-  value: JsonValue,
-  longNumbers: LongNumbers,
-  accepts: (value: unknown) => boolean,
-): JsonValue {
-  let isAmbiguous = false;
-  const exact = forProgram(value, longNumbers, (integer) => {
-    isAmbiguous ||= isDouble(integer) !== isPrinted(integer);
-    return isDouble(integer) && isPrinted(integer);
-  });
-  if (!isAmbiguous || accepts(exact)) return exact;
-  return forProgram(value, longNumbers, (integer) => isDouble(integer) || isPrinted(integer));
-}
-
-function isPrinted(integer: bigint): boolean {
-  return String(Number(integer)) === String(integer);
-}
-
-function isDouble(integer: bigint): boolean {
-  return Number.isFinite(Number(integer)) && BigInt(Number(integer)) === integer;
-}
-
 /** Whether the text is a double printed with extra digits, such as 0.10000000000000001, which is how C prints 0.1. */
 function isPrintedDouble(text: string): boolean {
   const number = Number(text);
@@ -94,10 +67,10 @@ function isPrintedDouble(text: string): boolean {
 }
 
 /** Leaves out methods, and properties that are undefined. */
-function mapParts(value: object, convert: (part: unknown) => JsonValue): JsonValue {
+export function mapParts(value: object, convert: (part: unknown, step: string | number) => JsonValue): JsonValue {
   const at = (part: unknown, step: string | number): JsonValue => {
     try {
-      return convert(part);
+      return convert(part, step);
     } catch (error) {
       throw ValueError.within(typeof step === 'number' ? `[${step}]` : propertyStep(step), error);
     }
