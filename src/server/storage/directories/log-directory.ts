@@ -316,14 +316,17 @@ export class LogDirectory {
     this.previousBrokerEpoch = brokerEpoch ?? NO_BROKER_EPOCH;
     const live: { name: string; partition: TopicPartition }[] = [];
     const deleted: { name: string; id: string | undefined }[] = [];
+    const deletedNames = new Set<string>();
     const futures: { name: string; id: string; partition: TopicPartition }[] = [];
     for (const entry of this.#fileSystem.list(this.path)) {
       if (!entry.directory) continue;
       if (entry.name === CACHE_DIRECTORY || isNestedBrokerDirectory(entry.name)) continue;
       const parsed = parsePartitionDirectory(entry.name);
       if (parsed?.kind === 'live') live.push({ name: entry.name, partition: parsed.partition });
-      else if (parsed?.kind === 'deleted') deleted.push({ name: entry.name, id: parsed.id });
-      else if (parsed?.kind === 'future') futures.push({ ...parsed, name: entry.name, id: parsed.id ?? '' });
+      else if (parsed?.kind === 'deleted') {
+        deleted.push({ name: entry.name, id: parsed.id });
+        deletedNames.add(partitionName(parsed.partition.topic, parsed.partition.partition));
+      } else if (parsed?.kind === 'future') futures.push({ ...parsed, name: entry.name, id: parsed.id ?? '' });
       else if (parsed === undefined) this.#logger.warn('Ignoring a directory that is not a log', { name: entry.name });
       else if (parsed.id?.startsWith(SAVING_ID_PREFIX) === true) this.#interruptedSaves.push(entry.name);
       else if (!entry.name.startsWith(METADATA_LOG)) {
@@ -341,6 +344,9 @@ export class LogDirectory {
       cleanedTo: this.#readOffsets(CLEANER_FILE),
       abortMarkers: this.#readAborts(),
     };
+    // A deletion can be durable before the checkpoint. Its stale entry would make the log of a recreated topic look lost.
+    for (const name of deletedNames.difference(new Set(live.map(({ name }) => name))))
+      checkpoints.highWatermarks.delete(name);
     const offsetsByName = Object.values(checkpoints);
     for (const { name, partition } of live) {
       if (name === METADATA_LOG || offsetsByName.some((offsets) => offsets.has(name)) || isInMetadata(partition))
@@ -399,7 +405,7 @@ export class LogDirectory {
     }
   }
 
-  #readOffsets(file: string): ReadonlyMap<string, Offset> {
+  #readOffsets(file: string): Map<string, Offset> {
     const offsets = new Map(this.#readEntries(file));
     this.#offsetsAtStart.set(file, offsets);
     return offsets;

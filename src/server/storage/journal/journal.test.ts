@@ -393,3 +393,17 @@ test('a recreated log acknowledges nothing while the checkpoint has the start of
   await world.losePowerAndStart();
   assert.deepEqual(world.values(), ['new']);
 });
+
+test('a log whose deletion was durable before the checkpoint does not count as lost', async () => {
+  for (const [path, expected] of [
+    [`/a/t-0.${'0'.repeat(32)}-delete`, undefined],
+    ['/elsewhere', 2],
+  ]) {
+    const { world, log } = await journaled(['second']);
+    log.updateHighWatermark(2);
+    await world.settle(6000);
+    world.disk.boot().rename('/a/t-0', path);
+    await world.start();
+    assert.equal(world.manager.checkpointedHighWatermark({ topic: 't', partition: 0 }), expected);
+  }
+});
