@@ -12,8 +12,8 @@ const client = new Client({ brokers: BROKERS });
 const options = { groupId: 'totals', topics: ['payments'], value: json(parse), autoCommitIntervalMs: 1000 };
 const consumer = client.consumer({ ...options, until: UNTIL, offsetReset: 'none', onAssigned: resume });
 const positions = new Map();
-// SQLSTATE class 22 is invalid data. No other database error is the record's fault.
-const isPoison = (error) => /^(22|DESERIALIZATION_FAILED)/.test(error.code);
+// SQLSTATE class 22 is invalid data, 23514 is a failed CHECK, and 54000 is a value that is too large for its index.
+const isPoison = (error) => /^(22|23514|54000|DESERIALIZATION_FAILED)/.test(error.code);
 
 async function resume(partitions) {
   const [topic] = await client.admin().describeTopics(['payments']);
@@ -23,13 +23,13 @@ async function resume(partitions) {
     await pool.query('INSERT INTO offsets VALUES ($1, $2, $3) ON CONFLICT DO NOTHING', [partition, topic.id, offset]);
     const [stored] = (await pool.query('SELECT * FROM offsets WHERE partition = $1', [partition])).rows;
     if (stored.topic_id !== topic.id) throw new Error(`the topic's ID changed from ${stored.topic_id} to ${topic.id}`);
+    consumer.seek({ topic: topic.name, partition }, BigInt(stored.next_offset));
     positions.set(partition, BigInt(stored.next_offset));
-    consumer.seek({ topic: topic.name, partition }, positions.get(partition));
   }
 }
 
 async function store(records) {
-  const [{ topic, partition, offset, rawValue }] = records;
+  const [{ partition, offset, rawValue }] = records;
   const [position, next] = [positions.get(partition), records.at(-1).offset + 1n];
   const db = await pool.connect();
   let isCommitted = false;
@@ -50,7 +50,7 @@ async function store(records) {
     db.release(!isCommitted); // closing the connection rolls back
   }
   if (isCommitted) positions.set(partition, next);
-  else await resume([{ topic, partition }]); // the stored offset has moved, so continue there
+  else await resume(consumer.assignment); // the stored offset has moved, and others may have too
 }
 
 function parse({ account, cents }) {

@@ -1,6 +1,7 @@
 /** examples/totals, which docs/guides/database-offsets.md shows, run verbatim as child processes with a real PostgreSQL server. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -151,16 +152,32 @@ describe('totals in PostgreSQL', { concurrency: true, timeout: TIMEOUT_MS }, () 
     assert.deepEqual([await total(), await rejected(), offset], [7, 1, 4n]);
   });
 
-  test('the service reads records again if the database loses its last transactions', async (context) => {
+  test('a job rejects an account that is too large for the index, and a payment that fails a CHECK', async (context) => {
     if (requireToolchain(context, programs) === undefined) return;
-    const { cluster, database, start, pay, total } = await setUp(context);
-    await pay(1, 2);
+    const { cluster, database, start, pay, total, rejected } = await setUp(context);
+    await database.query('ALTER TABLE totals ADD CHECK (cents >= 0)');
+    await cluster.produce('payments', [
+      { value: JSON.stringify({ account: randomBytes(5000).toString('hex'), cents: 4 }) },
+    ]);
+    await pay(1, -8, 2);
+    assert.deepEqual([(await start('end').ended).code, await total(), await rejected()], [0, 3, 2]);
+  });
+
+  test('the service rereads busy and idle partitions if the database loses its last transactions', async (context) => {
+    if (requireToolchain(context, programs) === undefined) return;
+    const { cluster, database, start, until, total } = await setUp(context, { partitions: 2 });
+    const pay = (partition: number, cents: number) =>
+      cluster.produce('payments', [{ partition, value: JSON.stringify({ account: 'ada', cents }) }]);
+    await pay(0, 1);
+    await pay(0, 2);
+    await pay(1, 8);
     start();
     await cluster.waitForGroup('totals', { timeoutMs: 60_000 });
-    await database.query('UPDATE totals SET cents = 1; UPDATE offsets SET next_offset = 1');
-    await pay(4);
+    await database.query('UPDATE totals SET cents = 1; UPDATE offsets SET next_offset = next_offset - 1');
+    await pay(0, 4);
+    await until(async () => (await total()) >= 15);
     await cluster.waitForGroup('totals', { timeoutMs: 60_000 });
-    assert.equal(await total(), 7);
+    assert.equal(await total(), 15);
   });
 
   test('the recipe stops after a restore, and continues after the steps of the runbook', async (context) => {
