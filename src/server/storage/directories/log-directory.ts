@@ -340,7 +340,7 @@ export class LogDirectory {
     const checkpoints = {
       recoveryPoints: this.#readOffsets(RECOVERY_POINT_FILE),
       startOffsets: this.#readOffsets(START_OFFSET_FILE),
-      highWatermarks: this.#readOffsets(HIGH_WATERMARK_FILE),
+      highWatermarks: new Map(this.#readOffsets(HIGH_WATERMARK_FILE)),
       cleanedTo: this.#readOffsets(CLEANER_FILE),
       abortMarkers: this.#readAborts(),
     };
@@ -405,7 +405,7 @@ export class LogDirectory {
     }
   }
 
-  #readOffsets(file: string): Map<string, Offset> {
+  #readOffsets(file: string): ReadonlyMap<string, Offset> {
     const offsets = new Map(this.#readEntries(file));
     this.#offsetsAtStart.set(file, offsets);
     return offsets;
