@@ -107,7 +107,7 @@ export const SLUICE_STATE = {
     ['*/sluice-compacted-to-*', 'storage', 'empty', 'e35df83c8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-pruned-*', 'storage', 'empty', 'b6e24e7b3', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-backfill-*', 'storage', 'empty', '3288ea703', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
-    ['*/sluice-journal-*', 'storage', 'empty', 'next', 'neither', 'repaired', 'accepted', 'accepted', 'kept'],
+    ['*/sluice-journal-*', 'storage', 'empty', 'next', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-remainder-of-*', 'storage', 'empty', 'b6e24e7b3', 'neither', 'accepted', 'never', 'accepted', 'kept'],
     ['__cluster_metadata-0/directory-id', 'metadata', 'text', 'a6113bd7', 'neither', 'accepted', 'never', 'accepted', 'kept'],
     ['__cluster_metadata-0/restoring', 'metadata', 'empty', '78167f8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
