@@ -52,6 +52,13 @@ describe('a Produce request', () => {
     assert.deepEqual(responses, [NONE]);
   });
 
+  it('does not wait for a flush that hangs after a leader change or a timeout', () => {
+    const [deposed, late] = [0, 1].map(() => producing(ALL_REPLICAS, new Promise(() => undefined)));
+    deposed.replica.elect(2);
+    late.replica.clock.advance(TIMEOUT_MS);
+    assert.deepEqual([deposed.responses, late.responses], [[NOT_LEADER_OR_FOLLOWER], [REQUEST_TIMED_OUT]]);
+  });
+
   it('reports a failed flush in preference to a later error', async () => {
     const { replica, responses } = producing(ALL_REPLICAS, Promise.reject(new Error('EIO')));
     await replica.settle();

@@ -43,7 +43,7 @@ export class Acknowledgements implements Expiring {
    */
   add(partition: ServedPartition, { lastOffset, durable }: Appended, result: AppendResult): void {
     // Even with acks=0, because the connection's next request must see the records.
-    if (durable !== undefined) this.#waitForFlush(partition, durable, result);
+    const endFlushWait = durable && this.#waitForFlush(partition, durable, result);
     const needsReplicas = this.#requiredAcks === ALL_REPLICAS;
     const outcome = needsReplicas
       ? partition.commits.commitOutcome(lastOffset + 1)
@@ -54,18 +54,27 @@ export class Acknowledgements implements Expiring {
     }
     this.#pendingCount++;
     this.#lastWait = new AppendWait(this, partition, lastOffset + 1, result, this.#lastWait);
+    this.#lastWait.onFailed = endFlushWait;
     if (needsReplicas) partition.commits.awaitCommit(this.#lastWait);
     else partition.commits.awaitWrite(this.#lastWait);
   }
 
-  #waitForFlush(partition: ServedPartition, durable: Promise<void>, result: AppendResult): void {
+  /** Returns a function that ends the wait early. A request that has failed must not wait for a disk that may hang. */
+  #waitForFlush(partition: ServedPartition, durable: Promise<void>, result: AppendResult): () => void {
     this.#pendingCount++;
-    const fail = (): void => {
+    let isWaiting = true;
+    const end = (): void => {
+      if (!isWaiting) return;
+      isWaiting = false;
+      this.finishOne();
+    };
+    void durable.then(end, () => {
       // Deleting or reassigning a partition closes its log, which is no fault of the disk.
       const hasLeft = partition.commits.commitOutcome(0) === ErrorCode.NOT_LEADER_OR_FOLLOWER;
       this.report(result, hasLeft ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.KAFKA_STORAGE_ERROR);
-    };
-    void durable.catch(fail).then(() => this.finishOne());
+      end();
+    });
+    return end;
   }
 
   /** Call once, unless `isSettled`. As in Kafka, only the wait for replicas times out. */
@@ -113,6 +122,7 @@ class AppendWait implements CommitWait {
   readonly requiredOffset: Offset;
   readonly previous: AppendWait | undefined;
   isSettled = false;
+  onFailed: (() => void) | undefined;
   readonly #owner: Acknowledgements;
   readonly #result: AppendResult;
 
@@ -134,6 +144,7 @@ class AppendWait implements CommitWait {
     assert(!this.isSettled, 'a wait for records ends once');
     this.isSettled = true;
     this.#owner.report(this.#result, errorCode);
+    if (errorCode !== ErrorCode.NONE) this.onFailed?.();
     this.#owner.finishOne();
   }
 }
