@@ -215,8 +215,13 @@ test('a transaction with a rejected record can be aborted, and the next one comm
 
 test('a topic that requires a schema does not accept dead letters', async () => {
   await makeTopic(connection, 'dlq.jobs', { configs: { ...BY_ID, 'errors.deadletterqueue.group.enable': 'true' } });
-  const target = findTarget(services.quorum.image(), services.config(), { topic: 'dlq.jobs', sourcePartition: 0 });
-  assert.match(target.kind === 'refused' ? target.problem : '', /requires a schema/);
+  const target = findTarget(
+    services.quorum.image(),
+    services.config(),
+    { topic: 'dlq.jobs', isDefault: false },
+    { topic: 'jobs', partition: 0 },
+  );
+  assert.match(target.kind === 'forbidden' ? target.problem : '', /requires a schema/);
 });
 
 test('with the registry disabled, validation uses the schemas of another registry', async () => {

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { type Random, seededRandom } from '../../../common/base/random.ts';
+import type { CrashMode } from '../../system/files/simulated-disk.test-support.ts';
 import { CLEAN_SHUTDOWN_FILE } from '../base/clean-shutdown.ts';
 import { compactOnce, readBatches } from '../cleaner/compaction.test-support.ts';
 import type { Log } from '../log/log.ts';
@@ -66,19 +67,23 @@ class Simulation {
   readonly #random: Random;
   readonly #world: JournalWorld;
   readonly #models = new Map(TOPICS.map((topic) => [topic, new ModelLog()]));
+  readonly #mode: CrashMode;
+  readonly #hasThreads: boolean;
   #sequence = 0;
   #hasFaults = false;
 
   constructor(seed: number) {
     const random = seededRandom(seed);
     this.#random = random;
+    this.#mode = (['journal', 'any', 'unordered'] as const)[seed % 3]!;
+    this.#hasThreads = seed % 5 < 2;
     this.#world = new JournalWorld({
       seed,
-      mode: (['journal', 'any', 'unordered'] as const)[seed % 3],
+      mode: this.#mode,
       directories: seed % 2 === 0 ? ['/a'] : ['/a', '/b'],
       config: { segmentBytes: 6000, minCleanableRatio: 0 },
       // Some changes take longer than the event loop waits for them.
-      threadMs: seed % 5 < 2 ? () => [0, 0, 1, 15][random.below(4)]! : undefined,
+      threadMs: this.#hasThreads ? () => [0, 0, 1, 15][random.below(4)]! : undefined,
     });
   }
 
@@ -173,10 +178,12 @@ class Simulation {
     if (log.handover.blocked === undefined) await this.#world.run(compactOnce(log, this.#world.clock));
   }
 
-  #deleteOldest(log: Log, model: ModelLog): void {
+  async #deleteOldest(log: Log, model: ModelLog): Promise<void> {
     log.updateHighWatermark(log.endOffset);
     model.start = Math.max(model.start, log.endOffset - this.#random.below(5));
     log.maintenance.advanceStartOffset(Math.min(model.start, log.endOffset));
+    // Retention relies on the renames within one directory becoming durable in order.
+    if (this.#mode === 'unordered' && !(await this.#world.run(log.maintenance.persistStartOffset()))) return;
     log.maintenance.applyRetention(0);
   }
 
@@ -205,8 +212,9 @@ class Simulation {
   async #failAlone(log: Log): Promise<void> {
     const world = this.#world;
     this.#hasFaults = true;
-    world.disk.fault = (operation, path) =>
-      operation === 'sync' && path.startsWith(`${log.directory}/`) ? { code: 'EACCES' } : undefined;
+    // A failed fsync of partition.metadata can lose that file, and startup then asks the operator for the topic ID.
+    const fails = (path: string) => path.startsWith(`${log.directory}/`) && !path.endsWith('partition.metadata');
+    world.disk.fault = (operation, path) => (operation === 'sync' && fails(path) ? { code: 'EACCES' } : undefined);
     await world.run(log.flush()).catch(() => this.#age());
     world.disk.fault = undefined;
   }
@@ -215,10 +223,11 @@ class Simulation {
     const { disk } = this.#world;
     disk.capacityBytes =
       disk.capacityBytes === UNLIMITED_BYTES ? disk.usedBytes + this.#random.below(3000) : UNLIMITED_BYTES;
-    const isOnlyFault = !this.#hasFaults;
+    // In a file thread, a write that lacks space waits for it, and keeps its file open.
+    const isChecked = !this.#hasFaults && !this.#hasThreads;
     this.#hasFaults = true;
     await this.#world.settle(3000);
-    for (const { path, isFull } of isOnlyFault && disk.isUp ? this.#world.manager.directories() : []) {
+    for (const { path, isFull } of isChecked && disk.isUp ? this.#world.manager.directories() : []) {
       const unused = this.#world
         .journalPaths()
         .filter((each) => each.startsWith(path) && !disk.find(each).content().includes('#'));

@@ -43,6 +43,8 @@ export class JournalWorld {
   fileSystem!: FileSystem;
   manager!: LogManager;
   readonly #options: WorldOptions;
+  /** Directory IDs by topic, as in the cluster's metadata. A move from a failing disk can leave a log in both directories. */
+  readonly #assigned = new Map<string, string | undefined>();
   #starts = 0;
 
   constructor(options: WorldOptions = {}) {
@@ -64,6 +66,8 @@ export class JournalWorld {
   async start(maxOperations = Infinity): Promise<void> {
     const { disk } = this;
     const { threadMs, maxFileBytes = (COMMITS_PER_FILE + 1) * BLOCK_BYTES } = this.#options;
+    for (const { id, logs } of this.manager?.directories() ?? [])
+      for (const { topic } of logs) this.#assigned.set(topic, id);
     const fileSystem = disk.boot();
     const clock = new SimulatedClock();
     const problems: Record<string, unknown>[] = [];
@@ -77,6 +81,7 @@ export class JournalWorld {
         nodeId: 1,
         clusterId: 'world',
         configOf: () => this.config,
+        assignedDirectory: ({ topic }) => this.#assigned.get(topic),
         journalLimits: { maxFileBytes, maxAgeMs: MAX_AGE_MS },
         // Only the journal frees its entries.
         backgroundFlushMs: NEVER_MS,
