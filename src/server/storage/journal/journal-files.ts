@@ -200,13 +200,11 @@ export class JournalFiles {
     else await this.#beginRound(file);
   }
 
-  /** One log at a time leaves most of the volume's IOPS to the commits. That yields if the other file would fill up first. */
+  /** A few logs at a time share the file system's own commits, and leave most of the volume's IOPS to the journal. */
   async #flushLogsOf(file: JournalFile): Promise<void> {
     const logs = logsThatNeed(file).filter(({ isOffline }) => !isOffline);
     for (let done = 0; done < logs.length && !this.#isStopped;) {
-      const [current] = this.#writable;
-      const isBehind = current !== undefined && (2 * current.position) / current.maxBytes > done / logs.length;
-      const count = current === undefined ? logs.length : isBehind ? MAX_FLUSHES : 1;
+      const count = this.#writable.length === 0 ? logs.length : MAX_FLUSHES;
       await Promise.all(logs.slice(done, done + count).map((log) => log.flush()));
       done += count;
     }
