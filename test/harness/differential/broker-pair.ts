@@ -2,6 +2,7 @@
  * Runs Apache Kafka and Sluice side by side. Sends both the same requests, compares their responses field by field after
  * normalisation, and collects the differences. known-differences.ts lists the deliberate ones.
  */
+import { rmSync } from 'node:fs';
 import { ZERO_UUID } from '../../../src/common/base/uuid.ts';
 import { createTopics } from '../../../src/common/protocol/apis/create-topics.ts';
 import { listOffsets } from '../../../src/common/protocol/apis/list-offsets.ts';
@@ -10,6 +11,7 @@ import { saslAuthenticate } from '../../../src/common/protocol/apis/sasl-authent
 import { saslHandshake } from '../../../src/common/protocol/apis/sasl-handshake.ts';
 import type { Api } from '../../../src/common/protocol/schema.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
+import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startApacheKafka } from '../kafka/apache-kafka.ts';
 import { type Body, type RequestResult, TestConnection } from '../protocol/test-connection.ts';
 import type { RunningBroker } from '../system/running-broker.ts';
@@ -48,6 +50,7 @@ export interface CompareOptions {
 }
 
 interface BrokerProcesses {
+  readonly dataDir: string;
   readonly kafka: RunningBroker;
   readonly sluice: EmbeddedBroker;
 }
@@ -103,14 +106,17 @@ export class BrokerPair {
   ): Promise<BrokerPair> {
     const settings = { ...SETTINGS, ...options.settings };
     const kafka = await startApacheKafka({ classPath, settings: { ...settings, ...options.kafkaSettings } });
+    // Without a directory of its own, the broker would opt out of the fsync, and describe that as a static config.
+    const dataDir = makeTemporaryDirectory('sluice-pair');
     try {
-      const sluice = await startBroker({ host: '127.0.0.1', config: settings });
+      const sluice = await startBroker({ host: '127.0.0.1', config: settings, dataDir });
       const { credentials } = options;
       const clients = [createClient('kafka', kafka.port), createClient('sluice', sluice.port)] as const;
       const [kafkaClient, sluiceClient] = clients.map((client): BrokerClient => ({ ...client, credentials }));
-      return new BrokerPair({ kafka, sluice }, kafkaClient!, sluiceClient!);
+      return new BrokerPair({ kafka, sluice, dataDir }, kafkaClient!, sluiceClient!);
     } catch (error) {
       await kafka.remove();
+      rmSync(dataDir, { recursive: true });
       throw error;
     }
   }
@@ -268,6 +274,7 @@ export class BrokerPair {
   async stop(): Promise<void> {
     this.disconnect();
     await Promise.all([this.#processes.kafka.remove(), this.#processes.sluice.close()]);
+    rmSync(this.#processes.dataDir, { recursive: true });
   }
 }
 

@@ -22,7 +22,12 @@ export async function findReleasedCheckout(commit: string): Promise<string> {
       await runSuccessfully('git', ['-C', projectRoot, 'archive', '-o', archive, commit], options);
       await runSuccessfully('tar', ['-xf', archive], options);
       rmSync(archive);
-      await runSuccessfully('npm', ['ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund'], options);
+      // Unlike `npm ci`, this accepts the first lock files, which lack the optional packages of other platforms.
+      await runSuccessfully(
+        'npm',
+        ['install', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund'],
+        options,
+      );
       await runSuccessfully('npm', ['run', 'build'], options);
     });
   } catch (cause) {

@@ -49,14 +49,20 @@ test('queue jobs survive worker failures on three secured brokers', async (conte
       const queue = client.queue<number>('plain');
       await queue.addAll(numbers(30).map((value) => ({ value })));
       await assert.rejects(queue.add(0, { delayMs: 5 }), { remedy: /sluice\.delayed\.delivery\.enable/ });
-      const refused = client.queue('plain', { attempts: 3 }).process(() => undefined);
+      await assert.rejects(
+        queue.process(() => undefined),
+        { code: 'NOT_A_QUEUE' },
+      );
+      const refused = client.queue('plain', { attempts: 3, plainTopic: true }).process(() => undefined);
       await assert.rejects(refused, { code: 'GROUP_AUTHORIZATION_FAILED', remedy: /share\.delivery\.count\.limit=3/ });
       const seen: number[] = [];
       // The second worker must continue where the first has stopped.
       for (const count of [30, 31]) {
         const warned = once(process, 'warning');
         const stop = new AbortController();
-        const working = client.queue<number>('plain').process(({ value }) => seen.push(value), { signal: stop.signal });
+        const working = client
+          .queue<number>('plain', { plainTopic: true })
+          .process(({ value }) => seen.push(value), { signal: stop.signal });
         await until('the jobs have run', () => seen.length >= count);
         stop.abort();
         await working;
