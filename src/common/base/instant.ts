@@ -6,6 +6,7 @@ export interface Instant {
   readonly [Symbol.toStringTag]: 'Temporal.Instant';
   readonly epochMilliseconds: number;
   readonly epochNanoseconds: bigint;
+  /** Returns the instant in ISO 8601 format, in UTC. */
   toJSON(): string;
 }
 
