@@ -67,6 +67,12 @@ export function isSegmentMissing(error: unknown): error is SluiceError {
   return error instanceof SluiceError && error.code === SEGMENT_MISSING;
 }
 
+/** A transient error that ends with the running flush, and needs no warning. */
+export class TruncationPending extends Error {
+  readonly code = 'EAGAIN';
+  override readonly message = 'a truncation is waiting for an fsync';
+}
+
 export function storageFailed(message: string, cause?: unknown): SluiceError {
   return new SluiceError('STORAGE_FAILED', message, { cause });
 }

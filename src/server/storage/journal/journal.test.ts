@@ -113,6 +113,42 @@ describe('a commit', () => {
   });
 });
 
+describe('an append right after a truncation', () => {
+  /** The flush of the truncation has begun to fsync the segment. */
+  async function truncating() {
+    const fixture = await journaled(['second', 'third']);
+    const { world, log } = fixture;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    world.disk.syncDelay = (path) => (path === SEGMENT ? promise : undefined);
+    log.updateHighWatermark(0);
+    log.truncateTo(2);
+    await world.settle();
+    await assert.rejects(world.run(world.send(log, 'early')), /could not be written|waiting for an fsync/);
+    return { ...fixture, endFsync: resolve };
+  }
+
+  test('cancels no entries while an fsync that may have failed is running', async () => {
+    const { world, crash, endFsync } = await truncating();
+    world.disk.fault = failing('sync', /\.log$/);
+    endFsync();
+    await world.settle();
+    world.disk.fault = undefined;
+    crash();
+    await world.start();
+    assert.deepEqual(world.values().slice(0, 2), ['first', 'second']);
+  });
+
+  test('can be retried when that fsync has ended, and causes no warning', async () => {
+    const { world, log, endFsync } = await truncating();
+    endFsync();
+    await world.settle();
+    await world.write(log, 'retried');
+    assert.deepEqual(world.problems, []);
+    await world.losePowerAndStart();
+    assert.deepEqual(world.values(), ['first', 'second', 'retried']);
+  });
+});
+
 describe('the files', () => {
   test('are created at their first use, and a clean shutdown deletes them', async () => {
     const world = await JournalWorld.started();

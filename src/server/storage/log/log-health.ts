@@ -6,7 +6,7 @@
 
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import { ownerRemedy } from '../../system/files/foreign-owner.ts';
-import { isSegmentMissing, isTransient } from '../base/storage-errors.ts';
+import { isSegmentMissing, isTransient, TruncationPending } from '../base/storage-errors.ts';
 import { isOutOfDescriptors } from '../files/descriptor-shortage.ts';
 import { isFullDisk } from '../files/disk-space.ts';
 import type { Uses } from './log-context.ts';
@@ -102,7 +102,7 @@ export class LogHealth {
     if (isSegmentMissing(error)) this.reportDamage(error.message, { remedy: error.remedy });
     else if (isTransient(error)) {
       if (isFullDisk(error)) this.#log.diskSpace?.noteFull();
-      this.#warn(error, doing);
+      if (!(error instanceof TruncationPending)) this.#warn(error, doing);
     } else this.fail(error, doing);
     return `cannot ${doing}: ${messageOf(error)}`;
   }

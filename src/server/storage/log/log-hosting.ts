@@ -63,11 +63,11 @@ export class LogHosting {
 
   /** Leaves all records in `.log` files, where an operator looks for them. Throws the I/O error. */
   prepareSetAside(): void {
-    const { journal, health } = this.#log;
+    const { journal, health, segments, offsets } = this.#log;
     this.#trimmer.settleSwap?.();
     journal.cancel();
     if (journal.cancelledToken !== undefined && health.isUsable)
-      syncNow(this.#log, [], { doing: 'make the log durable', withNames: true });
+      syncNow(this.#log, segments.from(offsets.recoveryPoint), { doing: 'make the log durable', withNames: true });
   }
 
   /** For a new log: nothing is acknowledged until the start offset of an earlier log of this name has left the checkpoint. */

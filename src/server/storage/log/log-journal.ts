@@ -159,6 +159,13 @@ export class LogJournal implements JournaledLog {
     return this.#token?.state === 'cancelled' ? this.#token : undefined;
   }
 
+  /** Whether only the running flush can tell if the cancelled entries have reached their segments. */
+  get cancellationMustWait(): boolean {
+    const { segments, offsets } = this.#log;
+    if (this.cancelledToken === undefined) return false;
+    return segments.from(offsets.recoveryPoint).some(({ hasUnconfirmedSync }) => hasUnconfirmedSync);
+  }
+
   /** Throws the I/O error. */
   removeToken({ fileName }: JournalToken): void {
     const { fileSystem, partitionDirectory, health } = this.#log;

@@ -14,7 +14,7 @@ export interface SyncParts extends Uses<'fileSystem' | 'partitionDirectory' | 'o
 /**
  * Fsyncs on the event loop, for the rare step that cannot wait for a flush. It ignores `dirty`, which a running flush has already
  * cleared, and does not advance the recovery point. With `withNames`, it also syncs the directory and completes a cancellation of the
- * log's journal entries. Throws the I/O error.
+ * log's journal entries, unless that must wait for the flush. Throws the I/O error.
  */
 export function syncNow(
   log: SyncParts,
@@ -22,7 +22,7 @@ export function syncNow(
   { doing, withNames }: { readonly doing: string; readonly withNames: boolean },
 ): void {
   const { fileSystem, partitionDirectory, offsets, journal, health } = log;
-  const token = withNames ? journal.cancelledToken : undefined;
+  const token = withNames && !journal.cancellationMustWait ? journal.cancelledToken : undefined;
   try {
     for (const segment of token === undefined ? segments : log.segments.from(offsets.recoveryPoint))
       segment.file.use().syncNow();

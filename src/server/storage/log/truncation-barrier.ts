@@ -1,8 +1,9 @@
 /**
  * Nothing may be appended until a truncation is durable, and the log's journal entries are cancelled: a power loss could otherwise bring
  * the old bytes back after the new ones, or between them. The flush that follows a truncation lifts the barrier. An append that comes
- * first does that work itself, on the event loop.
+ * first does that work itself, on the event loop, or is rejected with a retriable error if the cancellation depends on a running fsync.
  */
+import { TruncationPending } from '../base/storage-errors.ts';
 import type { Uses } from './log-context.ts';
 import { type SyncParts, syncNow } from './sync-now.ts';
 
@@ -42,7 +43,8 @@ export class TruncationBarrier {
   /** Call before an append. Throws the I/O error. */
   liftNow(): void {
     if (this.#pending === undefined) return;
-    const { segments, checkpoints, health } = this.#log;
+    const { segments, checkpoints, health, journal } = this.#log;
+    if (journal.cancellationMustWait) throw new TruncationPending();
     syncNow(this.#log, [segments.active], { doing: 'make a truncation durable', withNames: true });
     try {
       checkpoints.correctStart();

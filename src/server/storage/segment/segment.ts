@@ -70,6 +70,8 @@ export class Segment {
   size: number;
   /** Batches were appended since the last sync. */
   dirty = false;
+  /** A `sync` is running or has failed. The kernel reports a write error to only one fsync, so the success of another one proves nothing. */
+  hasUnconfirmedSync = false;
   /** The position from which this process has appended. */
   #appendedFrom: number;
   /** The last range that was read ahead. */
@@ -512,8 +514,10 @@ export class Segment {
     if (!this.dirty || this.file.isRetired) return;
     const file = this.borrow();
     this.dirty = false;
+    this.hasUnconfirmedSync = true;
     try {
       await file.sync();
+      this.hasUnconfirmedSync = false;
     } finally {
       this.file.giveBack();
     }
