@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { asApiError } from '../browser/api.ts';
 import { copy } from '../browser/clipboard.ts';
+import { rememberFocus } from '../browser/focus.ts';
 import { notify } from '../browser/notices.ts';
 import { type Change, rejectIfPreviewable, sendChange, usePlan, withFields } from '../browser/plan.ts';
 import { reloadAll } from '../browser/resource.ts';
@@ -12,6 +13,8 @@ import { Button, TextField } from './controls.tsx';
 import { ErrorMessage } from './messages.tsx';
 import { PlanView } from './plan.tsx';
 
+const DISCARD_QUESTION = 'Discard what you have typed?';
+
 interface DialogProps {
   readonly label: string;
   readonly isWide?: boolean;
@@ -19,16 +22,58 @@ interface DialogProps {
   readonly children: ComponentChildren;
 }
 
-/** A modal dialog. It traps focus, closes on Escape, and restores focus when it closes. */
-export function Dialog({ label, isWide = false, onClose, children }: DialogProps) {
+/** A modal dialog that closes on Escape. If it has a text area, such as for a record, Escape asks before it discards any input. */
+export function Dialog({ onClose, ...props }: DialogProps) {
+  const [hasDraft, setHasDraft] = useState(false);
+  const [isAsking, setAsking] = useState(false);
+  const keep = (): void => setAsking(false);
+  // Browsers do not let a page prevent two `cancel` events in a row, so handle the key itself.
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key !== 'Escape' || !hasDraft || event.isComposing) return;
+    event.preventDefault();
+    setAsking(!isAsking);
+  };
+  // The question comes first, so that it is unmounted first and the dialog has the last word on the focus.
+  return (
+    <>
+      {isAsking && (
+        <Modal label={DISCARD_QUESTION} onClose={keep} onKeyDown={onKeyDown}>
+          <div class="content">
+            <h2>{DISCARD_QUESTION}</h2>
+            <div class="actions">
+              <Button onClick={keep}>Keep editing</Button>
+              <Button kind="danger" onClick={onClose}>
+                Discard
+              </Button>
+            </div>
+          </div>
+        </Modal>
+      )}
+      <Modal
+        {...props}
+        onClose={hasDraft ? () => setAsking(true) : onClose}
+        onKeyDown={onKeyDown}
+        onInput={(dialog) => setHasDraft(dialog.querySelector('textarea') !== null)}
+      />
+    </>
+  );
+}
+
+interface ModalProps extends DialogProps {
+  readonly onKeyDown: (event: KeyboardEvent) => void;
+  readonly onInput?: (dialog: HTMLDialogElement) => void;
+}
+
+/** Traps the focus, and restores it when it closes. */
+function Modal({ label, isWide = false, onClose, onKeyDown, onInput, children }: ModalProps) {
   const element = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
-    const previous = document.activeElement;
+    const restoreFocus = rememberFocus();
     const dialog = element.current;
     dialog?.showModal();
     return () => {
       dialog?.close();
-      if (previous instanceof HTMLElement) previous.focus();
+      restoreFocus();
     };
   }, []);
   return (
@@ -36,6 +81,8 @@ export function Dialog({ label, isWide = false, onClose, children }: DialogProps
       ref={element}
       class={`dialog ${isWide ? 'wide' : ''}`}
       aria-label={label}
+      onKeyDown={onKeyDown}
+      onInput={({ currentTarget }) => onInput?.(currentTarget)}
       onCancel={(event) => {
         event.preventDefault();
         onClose();

@@ -70,11 +70,8 @@ export function RecordDetail({ topic, partitions, position, records }: DetailPro
   }, []);
   useEffect(() => {
     const element = panel.current;
-    const previous = document.activeElement;
     // On small screens the panel covers the list.
-    if (element === null || getComputedStyle(element).position !== 'fixed') return;
-    element.focus();
-    return () => (previous as HTMLElement | null)?.focus();
+    if (element !== null && getComputedStyle(element).position === 'fixed') element.focus();
   }, []);
   return (
     <aside ref={panel} tabIndex={-1} class="panel" aria-label="Record">
@@ -124,7 +121,12 @@ export function RecordDetail({ topic, partitions, position, records }: DetailPro
   );
 }
 
+/** The focus goes to the record's row, unless the user is working elsewhere, such as in the search field. */
 function close(): void {
+  if (document.activeElement?.matches('body, main, .panel, .panel *')) {
+    const row = document.getElementById(`record-${location.value.query['record']}`);
+    (row ?? document.querySelector<HTMLElement>('.search-line input'))?.focus();
+  }
   setQuery({ record: undefined });
 }
 
