@@ -24,6 +24,7 @@ const CLIENTS: readonly MeasuredClient[] = [
     'producer.record.queue.time.avg': 840,
     'producer.batch.size.avg': 16_300,
   }),
+  measured('nightly', { 'producer.record.send.rate': 0, 'producer.record.retry.rate': 0 }),
   measured('invoices', {
     'consumer.poll.idle.ratio.avg': 0.03,
     'consumer.fetch.manager.fetch.latency.avg': 8,
@@ -45,6 +46,7 @@ export function testClients(context: Context): void {
     const texts = await producers.allTextContents();
     assert.match(texts[0]!, /<b class=foreign>import<\/b>Records wait 840 ms before they are sent/);
     assert.match(texts[1]!, /checkoutNo bottleneck found/);
+    assert.match(texts[2]!, /nightlyIdle: no records were sent/);
     assert.equal(await page.page.locator('.foreign').count(), 0);
     await page.row('invoices').getByText('Busy processing records 97 % of the time').waitFor();
   });

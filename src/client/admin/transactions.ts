@@ -271,8 +271,8 @@ export async function abortTransaction(
   return producer;
 }
 
-/** The coordinator keeps this as the ID's transaction timeout until the next producer sets its own. */
-const FENCING_TIMEOUT_MS = 1000;
+/** Replaces a transaction timeout that is above `transaction.max.timeout.ms`, because that limit was lowered. */
+const FALLBACK_TIMEOUT_MS = 1000;
 
 /**
  * Aborts the open transaction of a transactional id, if there is one, and fences its producer, whose next request fails with
@@ -284,13 +284,16 @@ export async function terminateTransaction(
   settings: CallSettings = {},
 ): Promise<void> {
   // Checks that the id exists, because InitProducerId would create it.
-  await describeTransaction(cluster, transactionalId, settings);
+  const { timeoutMs } = await describeTransaction(cluster, transactionalId, settings);
   await cluster.retrying(settings.signal, async () => {
     const coordinator = await findCoordinator(cluster, transactionalId, 'transactional id');
     const connection = await cluster.connection(coordinator);
-    const request = { transactionalId, transactionTimeoutMs: FENCING_TIMEOUT_MS };
+    const fence = async (transactionTimeoutMs: number) =>
+      (await connection.request(initProducerId, { transactionalId, transactionTimeoutMs })).errorCode;
+    // The coordinator stores the request's timeout, so repeat the producer's.
+    let errorCode = await fence(timeoutMs);
+    if (errorCode === ErrorCode.INVALID_TRANSACTION_TIMEOUT) errorCode = await fence(FALLBACK_TIMEOUT_MS);
     // While the coordinator aborts the transaction, it responds with CONCURRENT_TRANSACTIONS.
-    const { errorCode } = await connection.request(initProducerId, request);
     if (errorCode !== ErrorCode.NONE) throw brokerError(errorCode, `transactional id ${transactionalId}`);
   });
 }

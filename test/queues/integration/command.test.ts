@@ -349,7 +349,7 @@ describe('queues on three secured brokers', () => {
       const words = line.match(/'[^']*'|\S+/g)!.map((word) => word.replaceAll("'", ''));
       outputs.push(await sluice.output(words.slice(1), { environment }));
       if (words[2] === 'add')
-        assert.match((await run('queues list')).stdout, /^reports +1 .*(yes|true) +100 per 60 s$/m);
+        assert.match((await run('queues list')).stdout, /^reports +1 .*(yes|true) +100 per 1 min$/m);
     }
     assert.match(outputs[4]!, /^march +render +1 +0 .*\{"customer":17\}$/m);
     assert.match(outputs[5]!, /^state +waiting$/m);

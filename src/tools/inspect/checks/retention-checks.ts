@@ -70,7 +70,7 @@ function reportGroup({ group, passed, deleted, remaining }: DeletedOffsets, find
     `group ${group.id} is behind the start of the log in ${formatPartitions(passed)}: its lag includes ${formatCounted(deleted, 'deleted offset')}`,
   );
   const skipped = remaining > 0 ? formatCounted(remaining, 'remaining record') : 'any records written before then';
-  const risk = `With auto.offset.reset=latest, the default, the next consumer starts at the end and skips ${skipped}.`;
+  const risk = `With auto.offset.reset=latest, the default of most clients other than Sluice's, the next consumer starts at the end and skips ${skipped}.`;
   if (!isEmpty(group)) {
     const remedy = `Its members may be ahead of their committed offsets: check their logs. ${risk} To prevent that, stop them and reset these partitions to the earliest offset.`;
     findings.note('deleted-offsets', message, remedy);
@@ -95,7 +95,7 @@ function reportEmptyGroups(groups: readonly DeletedOffsets[], findings: Findings
     visibleText(message),
     {
       remedy:
-        'With auto.offset.reset=latest, the default, the next consumer of such a group starts at the end and skips the remaining records. ' +
+        "With auto.offset.reset=latest, the default of most clients other than Sluice's, the next consumer of such a group starts at the end and skips the remaining records. " +
         'If a group is still needed, first reset it to the oldest record: sluice groups describe shows the command for one group, and sluice doctor --json for all of them. ' +
         'Groups that nobody needs, such as those of a program that invents a group name at each start, can be removed with sluice groups delete. Otherwise they are reported until they have been unused for the offset retention time.',
       commands: [],

@@ -11,6 +11,12 @@ import { spaceWarnings } from './users.ts';
 
 type Values = Readonly<Record<string, number>>;
 
+const DEFAULT_SCOPES = [
+  ['user', 'all users'],
+  ['clientId', 'all client IDs'],
+  ['ip', 'all IP addresses'],
+] as const;
+
 export async function planQuotas(admin: Admin, entity: QuotaEntity, quotas: Values): Promise<Plan> {
   const current = await quotasOf(admin, entity).catch(recoverWith<Values>({}));
   const changes = Object.entries(quotas).flatMap(([quota, value]) => {
@@ -23,12 +29,24 @@ export async function planQuotas(admin: Admin, entity: QuotaEntity, quotas: Valu
     action: `set ${formatCounted(targets.length, 'quota')}`,
     targets,
     consequences: [
+      ...defaultScope(entity),
       ...changes,
       'Clients that exceed a quota are throttled immediately, even if they are already connected.',
     ],
-    warnings: spaceWarnings(entity.user ?? ''),
+    warnings: [...spaceWarnings(entity.user ?? ''), ...prefixWarnings(entity.user ?? '')],
     identity: identityOf(Object.keys(quotas), current),
   };
+}
+
+function defaultScope(entity: QuotaEntity): string[] {
+  const all = DEFAULT_SCOPES.filter(([part]) => entity[part] === null).map(([, scope]) => scope);
+  if (all.length === 0) return [];
+  return [`This is a default quota. It applies to ${all.join(' and ')}, each separately, unless they have their own.`];
+}
+
+function prefixWarnings(user: string): string[] {
+  const name = user.replace(/^User:/, '');
+  return name === user ? [] : [`A quota takes a name without "User:", so this one does not apply to the user ${name}.`];
 }
 
 export async function planQuotaRemoval(admin: Admin, entity: QuotaEntity, quotas: readonly string[]): Promise<Plan> {

@@ -1,6 +1,7 @@
 /** Formats a queue for display in the CLI and the console. */
 import type { QueueDescription } from '../../../client/queue/admin/queues.ts';
 import type { DeadLetterPosition } from '../../../client/queue/admin/redrive.ts';
+import { formatExactDuration } from '../../../common/base/text/quantities.ts';
 
 const MAX_TEXT_LENGTH = 80;
 
@@ -18,7 +19,7 @@ export function shorten(text: string | null): string | null {
 }
 
 export function formatRateLimit({ max, perMs }: { readonly max: number; readonly perMs: number }): string {
-  return `${max} per ${perMs / 1000} s`;
+  return `${max} per ${formatExactDuration(perMs)}`;
 }
 
 /** A dead letter's partition and offset: `0:17`. */

@@ -2,6 +2,7 @@
 
 import type { ScheduleTimes } from '../../../../client/queue/queue.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
+import { formatExactDuration } from '../../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { checkedValue, scheduleNotFound, shownSchedule } from '../../../inspect/jobs.ts';
 import { AFTER_UNSCHEDULE, planSchedule, planUnschedule } from '../../../inspect/plans/queues.ts';
@@ -25,7 +26,7 @@ export async function printSchedules(queue: string, flags: QueueFlags): Promise<
   const rows = schedules.map(({ name, cron, timeZone, everyMs, nextAt, problem }) => {
     return {
       name,
-      when: cron ?? `every ${everyMs! / 1000} s`,
+      when: cron ?? `every ${formatExactDuration(everyMs!)}`,
       timeZone,
       next: problem === null ? formatInstant(nextAt) : `held back: ${problem}`,
     };

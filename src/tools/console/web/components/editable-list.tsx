@@ -35,6 +35,8 @@ interface EditableListProps<Row> {
   readonly first: { readonly title: string; readonly text: (row: Row) => string };
   readonly others: readonly Column<Row>[];
   readonly rowKey: (row: Row) => string;
+  /** Rows with the same value are counted once. Default: `rowKey`. */
+  readonly countKey?: (row: Row) => string;
   readonly form: ComponentType<FormProps<Row>>;
   readonly deletion: ComponentType<DeleteProps<Row>>;
 }
@@ -105,7 +107,8 @@ function textOf(cells: ComponentChildren): string {
 }
 
 function LoadedRows<Row extends object>(props: RowsProps<Row>) {
-  const { title, feature, noun, purpose, first, others, rowKey } = props;
+  const { title, feature, noun, purpose, first, others, rowKey, countKey = rowKey } = props;
+  const countOf = (rows: readonly Row[]): number => new Set(rows.map(countKey)).size;
   const all = useResource<Row[]>(`/api/${feature}`);
   const { filter = '' } = location.value.query;
   return (
@@ -122,7 +125,7 @@ function LoadedRows<Row extends object>(props: RowsProps<Row>) {
         const shown = rows.filter((row) => filter === '' || matchesFilter(textOf(cellsOf(row)), filter));
         return (
           <>
-            <FilterBar label="Filter" noun={noun} shown={shown.length} total={rows.length} />
+            <FilterBar label="Filter" noun={noun} shown={countOf(shown)} total={countOf(rows)} />
             <Table
               label={title}
               rows={shown}

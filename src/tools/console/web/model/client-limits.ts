@@ -38,7 +38,11 @@ export function producerLimit(client: ClientSummary): string {
   const [delayMs, sentence] = causes.reduce((worst, each) => (each[0] > worst[0] ? each : worst));
   if (delayMs >= NOTICEABLE_MS) return sentence;
   if ((retriesPerSecond ?? 0) > 0) return `Sends are being retried (${formatRate(retriesPerSecond)}).`;
-  return sendTimeMs(client) === null ? 'Unknown: the client does not report latency metrics.' : 'No bottleneck found.';
+  if (sendTimeMs(client) !== null) return 'No bottleneck found.';
+  // Clients omit the average of no samples.
+  return client.producer.recordsPerSecond === 0
+    ? 'Idle: no records were sent since the previous report.'
+    : 'Unknown: the client does not report latency metrics.';
 }
 
 export function consumerLimit({ consumer }: ClientSummary): string {

@@ -50,6 +50,11 @@ function entityOf({ subject, user, clientId, ip }: Draft): QuotaEntity {
   };
 }
 
+/** ACLs name a principal, but a quota for `User:ann` would not apply to ann. */
+function nameFault(draft: Draft): string | undefined {
+  return entityOf(draft).user?.startsWith('User:') ? 'Enter the name without "User:".' : undefined;
+}
+
 /** The entity identifies a quota, so only the limit of an existing quota can be edited. */
 function QuotaForm({ row, onClose }: FormProps<Quota>) {
   const [draft, setDraft] = useState(NEW);
@@ -67,7 +72,7 @@ function QuotaForm({ row, onClose }: FormProps<Quota>) {
     <ChangeDialog
       title={row === undefined ? 'Create quota' : `Change the quota for ${entityText(row)}`}
       action={row === undefined ? 'Create quota' : 'Save'}
-      command={value > 0 ? commands.value.setQuota(quota) : undefined}
+      command={value > 0 && nameFault(draft) === undefined ? commands.value.setQuota(quota) : undefined}
       change={{ method: 'POST', url: '/api/quotas', body: quota }}
       hasOwnTable
       done={`The limit for ${entityText(quota)} is ${quotaValueText(quota)}.`}
@@ -107,6 +112,7 @@ function SubjectFields({ draft, onChange }: { draft: Draft; onChange: (draft: Dr
       label={label}
       value={draft[part]}
       onInput={(text) => onChange({ ...draft, [part]: text })}
+      fault={part === 'user' ? nameFault(draft) : undefined}
       placeholder="Leave empty for the default quota"
     />
   );

@@ -56,6 +56,7 @@ export function UsersPage() {
       first={{ title: 'User', text: ({ name }) => name }}
       others={columns}
       rowKey={({ name, mechanism }) => `${mechanism} ${name}`}
+      countKey={({ name }) => name}
       form={UserForm}
       deletion={DeleteUser}
     />

@@ -11,7 +11,7 @@ import { partitionKey } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Badge, Link, Name } from '../../components/text.tsx';
-import { formatCount, formatShort, formatZonedTime } from '../../model/format.ts';
+import { formatCount, formatExactDuration, formatShort, formatZonedTime } from '../../model/format.ts';
 import { jobUrl, positionOf } from '../../model/jobs.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
@@ -141,7 +141,7 @@ function QueueOverview({ queue }: { queue: QueueDetails }) {
       )}
       {queue.rateLimit && (
         <Message tone="quiet">
-          <p>{`At most ${formatCount(queue.rateLimit.max)} jobs start within ${queue.rateLimit.perMs / 1000} s.`}</p>
+          <p>{`At most ${formatCount(queue.rateLimit.max)} jobs start within ${formatExactDuration(queue.rateLimit.perMs)}.`}</p>
         </Message>
       )}
       <Metrics metrics={metricsOf(queue)} />

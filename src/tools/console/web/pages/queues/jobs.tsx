@@ -229,7 +229,11 @@ function JobTable({ target, state, rows, children }: JobTableProps) {
         rows={rows}
         columns={[...(hasActions ? [selectColumn] : []), ...columnsOf(target.group, state, rows)]}
         rowKey={({ key }) => key}
-        empty={<Empty title="No job is in this state" />}
+        empty={
+          <Empty
+            title={location.value.query['cursor'] ? 'There are no jobs on this page' : 'No job is in this state'}
+          />
+        }
       />
     </>
   );

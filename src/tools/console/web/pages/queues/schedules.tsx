@@ -10,7 +10,7 @@ import { Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Name } from '../../components/text.tsx';
 import { parseAmount } from '../../model/amounts.ts';
-import { formatZonedTime } from '../../model/format.ts';
+import { formatExactDuration, formatZonedTime } from '../../model/format.ts';
 import { type QueueDialogProps, queueUrl } from './settings.tsx';
 
 const KINDS = [
@@ -28,7 +28,7 @@ export function Schedules({ target }: { target: QueueTarget }) {
       id: 'when',
       title: 'When',
       render: ({ cron, timeZone, everyMs }) => (
-        <Name>{everyMs === null ? `${cron} in ${timeZone}` : `every ${everyMs / 1000} s`}</Name>
+        <Name>{everyMs === null ? `${cron} in ${timeZone}` : `every ${formatExactDuration(everyMs)}`}</Name>
       ),
     },
     {

@@ -10,7 +10,7 @@ import { Facts, Page, Section } from '../../components/page.tsx';
 import { PARTITION_COLUMN, partitionKey, topicColumn } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Link } from '../../components/text.tsx';
-import { formatDuration } from '../../model/format.ts';
+import { formatExactDuration } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { isOpen, TransactionState } from './state.tsx';
 
@@ -68,7 +68,7 @@ function Details({ transaction }: { transaction: TransactionDetails }) {
         facts={[
           ['State', <TransactionState state={state} />],
           ['Started', <Age time={startedAt} />],
-          ['Timeout', formatDuration(timeoutMs / 1000)],
+          ['Timeout', formatExactDuration(timeoutMs)],
           ['Producer', `${producerId}, epoch ${producerEpoch}`],
           ['Coordinator', <Link href={buildUrl(['brokers', String(coordinator)])}>Broker {coordinator}</Link>],
         ]}
