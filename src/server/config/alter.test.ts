@@ -52,6 +52,26 @@ test('no-op changes are dropped for topics and kept for brokers', () => {
   });
 });
 
+test("the balancer's options cannot be newly set for one broker, but a stored value can be kept or removed", () => {
+  const name = 'sluice.balancer.enable';
+  const [one, all] = [1, undefined].map((id) => ({ kind: 'broker', id, broker }) as const);
+  const set = [{ name, operation: SET, value: 'true' }];
+  const append = [{ name: 'sluice.balancer.excluded.topics', operation: APPEND, value: 'orders' }];
+  for (const result of [
+    alterIncrementally(one!, new Map(), set),
+    alterIncrementally(one!, new Map([[name, 'false']]), set),
+    alterIncrementally(one!, new Map(), append),
+    alterWholly(one!, new Map(), set),
+  ])
+    assert.match(rejection(result), /^INVALID_REQUEST: sluice.balancer.\S+: can only be set for all brokers/);
+  const stored = new Map([[name, 'true']]);
+  assert.deepEqual(changes(alterWholly(one!, stored, set)), { [name]: 'true' });
+  assert.deepEqual(changes(alterIncrementally(one!, stored, [{ name, operation: DELETE, value: null }])), {
+    [name]: null,
+  });
+  assert.deepEqual(changes(alterIncrementally(all!, new Map(), set)), { [name]: 'true' });
+});
+
 test('one invalid value rejects all changes of a resource', () => {
   const operations = [
     { name: 'segment.ms', operation: SET, value: '5' },

@@ -15,6 +15,7 @@ import { shownValue } from './hidden-values.ts';
 import { explainUnknownOption } from './hints.ts';
 import { isMirrorConfig, MIRROR_KEY_PREFIX } from './mirrors.ts';
 import { type Option, parseValue } from './option.ts';
+import { balancerOptions } from './options/balancer.ts';
 import { validateTopicChange, validateTopicConfigs } from './topic-config.ts';
 import { findTopicOption } from './topic-options.ts';
 
@@ -183,7 +184,7 @@ function validateChanges(
   if (target.kind !== 'broker') {
     return { ok: true, changes: changes.filter(({ name, value }) => (current?.get(name) ?? null) !== value) };
   }
-  const problem = brokerProblem(target, next, changes);
+  const problem = brokerProblem(target, next, changes) ?? balancerProblem(target, current, changes);
   // Broker values are written even if unchanged, because that makes the broker reload its files.
   return problem ?? { ok: true, changes };
 }
@@ -217,6 +218,22 @@ function brokerProblem(
     if (rejection !== undefined) return rejected('INVALID_REQUEST', `${name}=${shown}: ${rejection}`);
   }
   return ruleProblem(target, next);
+}
+
+/**
+ * The balancer runs on one broker at a time, so another broker's value would take effect only after a failover. A stored
+ * value may be repeated, because AlterConfigs must list every value that it keeps.
+ */
+function balancerProblem(
+  { id }: AlterTarget & { kind: 'broker' },
+  current: Values | undefined,
+  changes: readonly ConfigChange[],
+): (AlterResult & { ok: false }) | undefined {
+  if (id === undefined) return undefined;
+  const added = changes.find(
+    ({ name, value }) => Object.hasOwn(balancerOptions, name) && value !== null && value !== current?.get(name),
+  );
+  return added && rejected('INVALID_REQUEST', `${added.name}: can only be set for all brokers, not for one broker`);
 }
 
 /** Rules between options are checked only for this broker, because the static values of others are unknown. */
