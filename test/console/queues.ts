@@ -46,7 +46,7 @@ export function testQueues(context: Context): void {
     isRepaired = true;
     await page.field('Select 0-1').check();
     await page.button('Retry').click();
-    assert.match(await page.apply('Retry job'), /^sluice queues retry emails 0-1 --brokers /);
+    assert.match(await page.apply('Retry job'), /^sluice queues retry emails 0-1 --position 0-1 --brokers /);
     await page.row('second').waitFor({ state: 'detached' });
     await page.button('Retry all dead jobs').click();
     assert.match(await page.apply('Send again'), /^sluice queues redrive emails --brokers /);
@@ -103,7 +103,10 @@ export function testQueues(context: Context): void {
     await page.open(served, '/queues/reminders/jobs?state=delayed');
     for (const id of ids.slice(0, 2)) await page.field(`Select ${id}`).check();
     await page.button('Run now').click();
-    assert.match(await page.apply('Run jobs now'), /^sluice queues retry reminders \.\. second --brokers /);
+    assert.match(
+      await page.apply('Run jobs now'),
+      /^sluice queues retry reminders \.\. second --position \S+,\S+ --brokers /,
+    );
     await page.row('second').waitFor({ state: 'detached' });
     await page.page.getByRole('link', { name: 'Waiting 2' }).waitFor();
     await page.field('Select all').check();

@@ -29,6 +29,8 @@ export interface PlannedOffset extends TopicPartition {
 
 /** The committed offsets of a consumer group, or the start offsets of a share group. */
 export interface ResettableOffsets {
+  /** If false, a commit creates a consumer group. */
+  readonly exists: boolean;
   readonly isShare: boolean;
   readonly committed: readonly (TopicPartition & { readonly offset: bigint })[];
   commit(planned: readonly PlannedOffset[]): Promise<Outcome<TopicPartition>[]>;
@@ -41,6 +43,7 @@ export async function resettableOffsets(cluster: Cluster, group: string): Promis
   const isShare = described?.type === 'share';
   const write = isShare ? resetShareGroupOffsets : commitGroupOffsets;
   return {
+    exists: described !== undefined,
     isShare,
     committed: await (isShare ? shareGroupOffsets : groupOffsets)(cluster, group),
     commit: (planned) =>

@@ -52,6 +52,8 @@ export interface JobChange {
   readonly id: string;
   /** Why the job was not changed. */
   readonly error?: SluiceError;
+  /** True if a retry appended a dead job again, rather than skipping a delay. */
+  readonly wasDead?: boolean;
   /** A caveat to show even though the change succeeded. */
   readonly warning?: string;
 }
@@ -215,9 +217,10 @@ export async function retryJobs(
     if (positionOf(job!) !== (positions?.[ids.indexOf(id)] ?? positionOf(job!))) {
       return { id, error: new SluiceError('JOB_NOT_FOUND', `job ${id} was already sent again`) };
     }
+    const wasDead = job!.state === 'dead';
     if (job!.letter !== undefined) {
       const [skipped] = (await redriveDeadLetters(cluster, { group, records: [job!.letter] })).skipped;
-      if (skipped === undefined) return { id };
+      if (skipped === undefined) return { id, wasDead };
       return { id, error: new SluiceError('INVALID_RECORD', `job ${id} cannot be sent again: ${skipped.reason}`) };
     }
     let warning: string | undefined;
@@ -225,7 +228,7 @@ export async function retryJobs(
       warning = text;
     };
     const name = job!.isReplaced ? positionOf(job!) : id;
-    if (await retryJob(new QueueLeaders(cluster, topic, group), name, onUnmarked)) return { id, warning };
+    if (await retryJob(new QueueLeaders(cluster, topic, group), name, onUnmarked)) return { id, wasDead, warning };
     return { id, error: jobNotFound(id, 'dead, delayed or retrying job') };
   };
   const changes: JobChange[] = [];
@@ -284,6 +287,8 @@ function failed(id: string, { code, message, remedy }: SluiceError): JobChange {
 
 function checkIds(ids: readonly string[], positions: readonly string[] = []): void {
   if (!positions.every(isPosition)) throw new SluiceError('INVALID_ARGUMENT', "a job's position must look like 0-17");
+  if (positions.length > 0 && positions.length !== ids.length)
+    throw new SluiceError('INVALID_ARGUMENT', 'specify one position for each job ID');
   if (ids.length === 0 || ids.length > MAX_CHANGED_JOBS) {
     throw new SluiceError('INVALID_ARGUMENT', `expected 1 to ${MAX_CHANGED_JOBS} job IDs, but got ${ids.length}`);
   }

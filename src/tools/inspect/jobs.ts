@@ -2,6 +2,7 @@
 
 import { buffer } from '../../client/base/serializers.ts';
 import type { Cluster } from '../../client/cluster/cluster.ts';
+import { mayReadTopic } from '../../client/queue/admin/queue-counts.ts';
 import { JobQueue } from '../../client/queue/job-queue.ts';
 import type { JobInfo, ScheduleInfo } from '../../client/queue/queue.ts';
 import { QueueSetup } from '../../client/queue/queue-setup.ts';
@@ -30,6 +31,15 @@ export async function requireQueue(cluster: Cluster, topic: string, groupId: str
   const setup = new QueueSetup(cluster, topic, { groupId, setup: false }, cluster.closing);
   await setup.require('this action');
   return setup;
+}
+
+/** Group configs can be set for any name, so a change for a wrong group would succeed without affecting the workers. */
+export async function requireGroup(
+  { cluster, topic, group }: { readonly cluster: Cluster; readonly topic: string; readonly group: string },
+  remedy?: string,
+): Promise<void> {
+  if (await mayReadTopic(cluster, group, topic)) return;
+  throw new SluiceError('GROUP_ID_NOT_FOUND', `queue ${topic} has no group ${group}`, { remedy });
 }
 
 /** Workers decode JSON by default, so anything else would become a dead letter. */

@@ -18,13 +18,18 @@ before(async () => {
 });
 after(() => cluster.close());
 
-it('topic patterns require --regex, match whole names, and skip topics that begin with _', async () => {
+it('topic patterns require --regex and --yes, match whole names, and skip topics that begin with _', async () => {
   await output('topic create tmp-a tmp-b my-tmp-c _tmp-d');
   assert.deepEqual(await listed('topic ls -r tmp-.*'), ['tmp-a', 'tmp-b']);
   assert.match((await run('topics delete tmp-*')).stderr, /add --regex/);
   assert.equal((await run('topics delete -r tmp)|(x')).code, 2);
   assert.match((await run('topics delete -r tmp-a temp-.*')).stderr, /no topic matches temp-\.\*; nothing was changed/);
-  assert.deepEqual(await listed('topic rm -r .*tmp-.*'), ['my-tmp-c', 'tmp-a', 'tmp-b']);
+  await output('produce tmp-a', 'kept\n');
+  for (const line of ['topics delete -r tmp-.*', 'topics delete-records -r tmp-.* --before end'])
+    assert.match((await run(line)).stderr, /needs --yes; nothing was changed/);
+  assert.equal(await output('consume tmp-a --from-beginning --exit'), 'kept\n');
+  assert.deepEqual(await listed('topics delete-records -r .*tmp-[ad] --before end --yes', 'startOffset'), [1]);
+  assert.deepEqual(await listed('topic rm -r .*tmp-.* --yes'), ['my-tmp-c', 'tmp-a', 'tmp-b']);
   assert.deepEqual(await listed('topics list'), ['_tmp-d', 'orders']);
 });
 

@@ -64,6 +64,14 @@ describe('between the preview and the confirmation', () => {
     else await race.check(site, name);
   }
 
+  it('a change that was previewed as rejected is not applied once it has become possible', async () => {
+    await site.output('topics create taken');
+    const { preview, refusal } = await page.call<ShownPlan>('POST', '/api/plans/topics', { name: 'taken' });
+    assert.match(refusal!, /exists/);
+    await site.output('topics delete taken');
+    assert.equal(await page.failure('POST', '/api/topics', { name: 'taken', preview }), 'PREVIEW_OUTDATED');
+  });
+
   for (const race of RACES) {
     const outcome = race.refused === undefined ? 'does what it previewed' : 'is refused';
     for (const [request, template = {}] of race.requests ?? []) {

@@ -53,7 +53,8 @@ async function tryChange(change: Change, random: Random, seed: string) {
   await workload.start();
   const line = change.line(workload.names, random, workload.acls());
   const dryRun = await run(`${line.replace(' --execute', '')} --dry-run`);
-  const script = await run(line);
+  const unconfirmed = await run(line);
+  const script = unconfirmed.stderr.includes('needs --yes') ? await run(`${line} --yes`) : unconfirmed;
   const report = `${seed}: sluice ${line}\n${JSON.stringify(situation)}\n${dryRun.stderr}\n${script.stderr}`;
   assert.equal(dryRun.code, script.code, `the dry run has another exit code. ${report}`);
 

@@ -1,6 +1,5 @@
 /** The commands that the web console shows do the same as the console. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { after, before, describe, it } from 'node:test';
 import { Client } from '../../../src/client/public/client.ts';
 import { RegistryClient } from '../../../src/client/schemas/registry-client.ts';
@@ -8,30 +7,8 @@ import { type EmbeddedBroker, startBroker } from '../../../src/testing/embedded.
 import type { Acl } from '../../../src/tools/console/api/api-types.ts';
 import { EquivalentCommands } from '../../../src/tools/console/api/equivalent-commands.ts';
 import { EXACT_ORDER, orderSchema, SMALL_ORDER } from '../../harness/console/schema-examples.ts';
+import { parsed } from '../../harness/sluice/shell-commands.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
-
-/** Prints the input and the arguments that bash passes to each command. */
-const RECORD = `sluice() { printf '%s\\0' "$#" "$@" "$([ -p /dev/stdin ] && cat)"; }`;
-
-interface Run {
-  readonly args: readonly string[];
-  readonly input: string;
-}
-
-/** Lets bash parse the commands, without running a program. */
-function parsed(commands: readonly string[]): Run[] {
-  const script = [RECORD, ...commands].join('\n');
-  const texts = execFileSync('bash', ['-c', script], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }).split(
-    '\0',
-  );
-  const runs: Run[] = [];
-  for (let at = 0; at + 1 < texts.length;) {
-    const count = Number(texts[at]);
-    runs.push({ args: texts.slice(at + 1, at + 1 + count), input: texts[at + 1 + count]! });
-    at += count + 2;
-  }
-  return runs;
-}
 
 const ODD = "-it's $HOME \\ `ls`\n\u202e<b>";
 

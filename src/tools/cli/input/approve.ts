@@ -33,7 +33,7 @@ export type Asking = 'terminal' | 'keyboard' | 'always' | 'never';
  * What a command does when it does not prompt, as in a script.
  * - `no plan`: skips the plan, saving the time and permissions that it needs.
  * - `warn`: prints the plan's warnings. If planning fails, for example for lack of a permission, the command continues
- *   without them.
+ *   without them. If the plan has a hazard, the command fails without --yes.
  */
 export type Unasked = 'no plan' | 'warn';
 
@@ -54,7 +54,7 @@ export async function approve(
   unasked: Unasked = 'no plan',
 ): Promise<boolean> {
   if (!options.dryRun && !mustAsk(options, asking)) {
-    if (unasked === 'warn') await warnOnly(makePlan);
+    if (unasked === 'warn') await warnOnly(options, makePlan);
     return true;
   }
   const plan = await makePlan(true);
@@ -77,7 +77,7 @@ export async function confirm(
   unasked: Unasked = 'no plan',
 ): Promise<void> {
   const isDryRun = options.dryRun === true || options.execute === false;
-  if (!isDryRun && !mustAsk(options, asking)) return unasked === 'warn' ? warnOnly(makePlan) : undefined;
+  if (!isDryRun && !mustAsk(options, asking)) return unasked === 'warn' ? warnOnly(options, makePlan) : undefined;
   const plan = await makePlan(true);
   if (plan === undefined) return;
   if (!isDryRun) return askFor(plan, makePlan);
@@ -91,9 +91,12 @@ function failIfRejected({ refusal, failsInPart }: Plan): void {
   if (refusal !== undefined || failsInPart === true) process.exitCode = ExitCode.FAILED;
 }
 
-async function warnOnly(makePlan: PlanMaker<Plan | undefined>): Promise<void> {
+async function warnOnly({ yes }: Pick<SafetyOptions, 'yes'>, makePlan: PlanMaker<Plan | undefined>): Promise<void> {
   const plan = await Promise.resolve(false).then(makePlan).catch(recoverWith(undefined));
-  if (plan !== undefined) printWarnings(plan);
+  if (plan === undefined) return;
+  printWarnings(plan);
+  if (plan.hazard !== undefined && yes === false)
+    throw new SluiceError('NOT_CONFIRMED', `${plan.hazard}, so this needs --yes; nothing was changed`);
 }
 
 function mustAsk({ yes }: Pick<SafetyOptions, 'yes'>, asking: Asking): boolean {

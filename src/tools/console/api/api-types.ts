@@ -1215,6 +1215,8 @@ export interface ChangeJobsRequest {
 
 export interface ChangeJobsResponse {
   readonly changed: readonly string[];
+  /** Whether any of the changed jobs was dead, and was appended to the queue again. */
+  readonly hasRestarted: boolean;
   /** Why the remaining jobs were not changed, plus any warnings. */
   readonly problems: readonly string[];
 }

@@ -10,6 +10,7 @@ import type {
   AddJobRequest,
   AddPartitionsRequest,
   ChangeConfigsRequest,
+  ChangeJobsRequest,
   ChangePermissionsRequest,
   ConfigResourceType,
   CreateQueueRequest,
@@ -73,9 +74,10 @@ export class EquivalentCommands {
     return this.#command('topics delete-records', name, [['--before', 'end']]);
   }
 
+  /** A broker with an empty name stands for all brokers. */
   changeConfigs(type: ConfigResourceType, name: string, { set = {}, reset = [] }: ChangeConfigsRequest): string {
     const resets = reset.map((each): Option => ['--reset', each]);
-    return this.#command(`config alter ${type}`, name, [...assignments('--set', set), ...resets]);
+    return this.#command(`config alter ${type}`, name || undefined, [...assignments('--set', set), ...resets]);
   }
 
   /** Pipes in one record per line. The first record's schemas apply to all of them. */
@@ -205,12 +207,9 @@ export class EquivalentCommands {
     );
   }
 
-  retryJobs(target: QueueTarget, ids: readonly string[]): string {
-    return this.#command('queues retry', [target.topic, ...ids], groupOption(target));
-  }
-
-  cancelJobs({ topic }: QueueTarget, ids: readonly string[]): string {
-    return this.#command('queues cancel', [topic, ...ids]);
+  changeJobs(target: QueueTarget, verb: 'retry' | 'cancel', { ids, positions }: ChangeJobsRequest): string {
+    const options = [...optionIfSet('--position', positions?.join()), ...groupOption(target)];
+    return this.#command(`queues ${verb}`, [target.topic, ...ids], options);
   }
 
   schedule({ topic }: QueueTarget, { name, value, cron, timeZone, everyMs }: ScheduleRequest): string {

@@ -3,14 +3,17 @@
  * /api/plans/topics/orders`. To confirm it, the page sends the mutation with the plan's `preview` in its body.
  */
 
-import { fields, mapOf, text, wholeNumber } from '../../../client/base/arguments.ts';
+import { fields, flag, mapOf, text, wholeNumber } from '../../../client/base/arguments.ts';
 import type { SluiceError } from '../../../common/base/errors.ts';
 import { checkedBody } from '../../../server/http/validation.ts';
 import type { Plan, Preview, ShownPlan, Target } from '../../inspect/plans/plan.ts';
 import { previewOf, UNKNOWN_OFFSET, whyOutdated } from '../../inspect/plans/preview.ts';
 import type { ApiRequest, Route } from './route.ts';
 
-const PREVIEW = fields<Preview>({ digests: mapOf(text) }, { offsets: mapOf(wholeNumber(UNKNOWN_OFFSET)) });
+const PREVIEW = fields<Preview>(
+  { digests: mapOf(text) },
+  { offsets: mapOf(wholeNumber(UNKNOWN_OFFSET)), isRejected: flag },
+);
 
 /** Undefined if the request does not confirm a preview, for example because the preview failed. */
 export function previewIn({ body }: ApiRequest): Preview | undefined {
@@ -22,9 +25,7 @@ export function withPreviewCheck(route: Route): Route {
   const { plan } = route;
   if (typeof plan !== 'function') return route;
   const handle: Route['handle'] = async (request) => {
-    const preview = previewIn(request);
-    const outdated = preview && whyOutdated(preview, await plan(request), 'Review the new preview.');
-    if (outdated) throw outdated;
+    if (previewIn(request) !== undefined) checked(request, await plan(request));
     return route.handle(request);
   };
   return { ...route, handle };
@@ -33,9 +34,17 @@ export function withPreviewCheck(route: Route): Route {
 export function planRoutesOf(routes: readonly Route[]): Route[] {
   return routes.flatMap(({ method, path, plan }): Route[] => {
     if (typeof plan !== 'function') return [];
-    const handle: Route['handle'] = async (request) => responseOf(await plan(request));
+    const handle: Route['handle'] = async (request) => responseOf(checked(request, await plan(request)));
     return [{ method, path: path.replace('/api/', '/api/plans/'), plan: 'changes nothing', handle }];
   });
+}
+
+/** Throws PREVIEW_OUTDATED if the request confirms a preview that no longer matches the plan. */
+function checked(request: ApiRequest, plan: Plan): Plan {
+  const preview = previewIn(request);
+  const outdated = preview && whyOutdated(preview, plan, 'Review the new preview.');
+  if (outdated) throw outdated;
+  return plan;
 }
 
 /** Turns a plan's per-target errors into warnings, or rejects the whole plan if no target remains. */

@@ -6,7 +6,7 @@ import { allOrThrow } from '../../../client/admin/outcome.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import type { PartitionInfo } from '../../../client/cluster/metadata-cache.ts';
 import { Admin } from '../../../client/public/admin/admin.ts';
-import { recoverWith } from '../../../common/base/errors.ts';
+import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { formatCount, formatCounted } from '../../../common/base/text/quantities.ts';
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { MIN_IN_SYNC } from '../../../server/config/min-isr.ts';
@@ -25,9 +25,9 @@ import {
   topicEffects,
 } from './config-effects.ts';
 import { readOverrides, readTransition, type Transition } from './config-transitions.ts';
-import { whoLosesData } from './data-loss.ts';
+import { groupsBehindRetention, readersOf, whoLosesData } from './data-loss.ts';
 import { whoseWritesFail } from './lost-access.ts';
-import { nameList } from './name-list.ts';
+import { countedNames, nameList } from './name-list.ts';
 import type { Plan, Target } from './plan.ts';
 import { topicIdentity } from './preview.ts';
 import { rejectionOf } from './rejections.ts';
@@ -42,6 +42,8 @@ interface AffectedTopic {
 }
 
 const MAX_SHOWN_TOPICS = 50;
+const UNKNOWN_EFFECT =
+  'The current configs cannot be read, so it is unknown whether this deletes records or blocks clients.';
 
 const sameName = (name: string) => [name, name] as const;
 /** For each resource type, maps the potentially harmful configs to the names that the rules use. */
@@ -68,13 +70,11 @@ export async function planConfigChange(
   const admin = new Admin(cluster);
   const transition = await readTransition(admin, change, relevant).catch(recoverWith(undefined));
   const topics = transition && (await affectedTopics(cluster, change, transition).catch(recoverWith(undefined)));
+  const changesRetention = changed.some((name) => relevant.get(name) === 'retention.ms');
+  const validate = () => rejectionOf(admin.alterConfigs([change], { validateOnly: true }).then(allOrThrow));
   if (transition === undefined || topics === undefined) {
-    return {
-      action,
-      consequences: [
-        'The current configs cannot be read, so it is unknown whether this deletes records or blocks clients.',
-      ],
-    };
+    const mayDelete = changesRetention && (await validate()) === undefined;
+    return { action, [mayDelete ? 'warnings' : 'consequences']: [UNKNOWN_EFFECT] };
   }
   const nowMs = cluster.dependencies.clock.wallMs();
   const ofNewTopics = type === 'broker' ? topicEffects({ ...transition, partitions: [], nowMs }) : [];
@@ -85,20 +85,33 @@ export async function planConfigChange(
     ...(type === 'topic' && (await topicIdentity(cluster, [change.name]))),
     [`the effect on ${resourceOf(change)}`]: rules,
   };
-  const refusal = await rejectionOf(admin.alterConfigs([change], { validateOnly: true }).then(allOrThrow));
+  const refusal = await validate();
   if (refusal !== undefined) return { action, refusal };
 
   const losses = await lossesOf(cluster, topics);
   const rejections = topics.map(({ partitions, effects }) => {
     return { partitions, rejections: effects.flatMap(({ rejection }) => rejection ?? []) };
   });
-  const victims = await Promise.all([whoLosesData(cluster, losses), whoseWritesFail(cluster, rejections)]);
+  const readers =
+    losses.length === 0
+      ? undefined
+      : await readersOf(
+          cluster,
+          losses.map(({ topic }) => topic),
+        );
+  const victims = await Promise.all([whoLosesData(cluster, losses, readers), whoseWritesFail(cluster, rejections)]);
   const warnings = [...rules, ...victims.flat(), ...internalTopicWarnings(topics)];
   const shrinking = topics.filter(({ effects }) => effects.some(deletesRecords));
   if (shrinking.length === 0 && !ofNewTopics.some(deletesRecords)) return { action, warnings, identity };
   const shown = shrinking.length > MAX_SHOWN_TOPICS ? ` (${MAX_SHOWN_TOPICS} are shown)` : '';
   const where = type === 'topic' ? change.name : `${formatCounted(shrinking.length, 'topic')}${shown}, and in new ones`;
-  const plan = { action: `keep fewer records in ${where}`, warnings, identity };
+  const tooOld = losses.filter(({ olderThanMs }) => olderThanMs !== undefined);
+  const behind = changesRetention && readers ? await groupsBehindRetention(cluster, tooOld, readers) : [];
+  const hazard =
+    behind.length === 0
+      ? undefined
+      : `unread records of ${countedNames(behind, 'group')} are already older than the new retention time`;
+  const plan = { action: `keep fewer records in ${where}`, warnings, hazard, identity };
   if (!countsRecords || shrinking.length === 0) return plan;
   const limits = shrinking.flatMap(({ effects }) => effects.filter(deletesRecords).map(({ loss }) => loss!));
   const isTimed = shown === '' && limits.every((each) => (each.olderThanMs ?? each.beyondBytes) !== undefined);
@@ -108,6 +121,14 @@ export async function planConfigChange(
     targets: await targetsOf(cluster, shrinking.slice(0, MAX_SHOWN_TOPICS), losses),
     consequences: isTimed ? await retentionTiming(cluster, shrinking, { limits, losses: expired }) : [],
   };
+}
+
+/** Brokers accept this change, as Kafka's do, but no client could connect to undo it. Throws INVALID_CONFIG. */
+export function checkNoLockout({ type, set }: ConfigChange): void {
+  if (type !== 'broker' || !/^\s*[+-]?0+\s*$/.test(set?.['max.connections'] ?? '')) return;
+  throw new SluiceError('INVALID_CONFIG', 'max.connections=0 would lock out every client, even after a restart', {
+    remedy: 'To close one listener, set listener.name.LISTENER.max.connections=0.',
+  });
 }
 
 function actionOf(change: ConfigChange): string {

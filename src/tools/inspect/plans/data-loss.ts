@@ -55,12 +55,7 @@ export async function whoLosesData(
   const warnings: string[] = [];
   for (const [name, own] of byCause) {
     const cause: Cause = CAUSES[name];
-    const isAffected = await affectedBy(cluster, cause, groups.length === 0 ? [] : own);
-    const losers = groups.filter((group) => {
-      if (group.type !== 'share') return isAffected(group, topicsOf(group));
-      const exposed = topicsOf(group).filter((topic) => cause.jobs !== 'spared' || !roles.queues.includes(topic));
-      return cause.jobs !== 'lost' && isAffected(group, exposed);
-    });
+    const losers = await losersOf(cluster, own, { cause, groups, queues: roles.queues });
     if (cause.jobs === 'lost') warnings.push(...lostJobs(groups, roles.queues));
     if (losers.length > 0) warnings.push(cause.describe(countedNames(idsOf(losers), 'group')));
   }
@@ -69,6 +64,33 @@ export async function whoLosesData(
     ...roles.deadLetters.map((name) => `${name} holds dead letters. The lost ones cannot be redriven.`),
     ...(await unknownReaders(cluster, survey)),
   ];
+}
+
+/** The groups that are known not to have read all the expired records. `survey` is the result of `readersOf`. */
+export async function groupsBehindRetention(
+  cluster: Cluster,
+  expired: readonly DataLoss[],
+  survey: GroupSurvey,
+): Promise<string[]> {
+  // `before` is missing if the partition is unavailable.
+  const losses = expired.filter(({ before }) => before !== undefined);
+  const groups = survey.groups.filter((group) => redriveOwnerOf(group) === undefined && !group.lacksOffsets);
+  if (losses.length === 0 || groups.length === 0) return [];
+  const { queues } = await readRoles(cluster, [...new Set(losses.map(({ topic }) => topic))]);
+  return idsOf(await losersOf(cluster, losses, { cause: CAUSES.retention, groups, queues }));
+}
+
+async function losersOf(
+  cluster: Cluster,
+  losses: readonly DataLoss[],
+  { cause, groups, queues }: { cause: Cause; groups: readonly GroupOverview[]; queues: readonly string[] },
+): Promise<GroupOverview[]> {
+  const isAffected = await affectedBy(cluster, cause, groups.length === 0 ? [] : losses);
+  return groups.filter((group) => {
+    if (group.type !== 'share') return isAffected(group, topicsOf(group));
+    const exposed = topicsOf(group).filter((topic) => cause.jobs !== 'spared' || !queues.includes(topic));
+    return cause.jobs !== 'lost' && isAffected(group, exposed);
+  });
 }
 
 /** Without Describe on the cluster, ListGroups silently omits the groups that the user may not describe. */

@@ -61,8 +61,11 @@ export async function planGroupDeletion(cluster: Cluster, ids: readonly string[]
   return withRejectedParts(plan, reasons, { isAll: reasons.length === groups.length });
 }
 
-/** A group has no unique ID, and its offsets do not identify it, because a consumer can commit without being a member. */
-function groupIdentity(id: string, isShare: boolean): Identity {
+/**
+ * A group has no unique ID, and its offsets do not identify it, because a consumer can commit without being a member.
+ * `isShare` is undefined if the group does not exist.
+ */
+function groupIdentity(id: string, isShare: boolean | undefined): Identity {
   return { [`group ${id}`]: isShare };
 }
 
@@ -122,9 +125,14 @@ export async function planOffsetDeletion(
   });
 }
 
+interface Reset extends Pick<ResettableOffsets, 'exists' | 'isShare'> {
+  readonly group: string;
+  readonly target: OffsetTarget;
+}
+
 export async function planReset(
   cluster: Cluster,
-  { group, isShare, target }: { readonly group: string; readonly isShare: boolean; readonly target: OffsetTarget },
+  { group, exists, isShare, target }: Reset,
   changes: readonly PlannedOffset[],
 ): Promise<Plan> {
   const topics = changes.map(({ topic }) => topic);
@@ -138,6 +146,7 @@ export async function planReset(
     }),
     // A queue's offsets also cover job state records, so a record count would be misleading.
     consequences: [
+      ...(exists ? [] : [`There is no group ${group}, so this creates a consumer group.`]),
       ...(isShare ? [] : [summaryOf(changes)]),
       ...(time === undefined
         ? []
@@ -151,7 +160,7 @@ export async function planReset(
     refusal: await missingRead(cluster, group),
     identity: {
       ...(await topicIdentity(cluster, topics)),
-      ...groupIdentity(group, isShare),
+      ...groupIdentity(group, exists ? isShare : undefined),
     },
     offsets: Object.fromEntries(changes.map(({ topic, partition, next }) => [partitionName(topic, partition), next])),
   });

@@ -23,8 +23,15 @@ export async function planRetry(
 ): Promise<JobsPlan> {
   const selected = select(ids, await findJobs(queue, ids, positions), (id, job) => whyNoRetry(queue, id, job));
   const { targets } = selected;
+  // Retrying a dead job is a different action from skipping a delay.
+  const states = Object.fromEntries(targets.map(({ job, state }) => [`the state of job ${job}`, state === 'dead']));
   const consequences = [...new Set(targets.map(({ state }) => (state === 'dead' ? RUNS_AGAIN : RUNS_NOW)))];
-  return { action: `retry ${formatCounted(targets.length, 'job')} of ${queue.topic}`, consequences, ...selected };
+  return {
+    action: `retry ${formatCounted(targets.length, 'job')} of ${queue.topic}`,
+    consequences,
+    ...selected,
+    identity: { ...selected.identity, ...states },
+  };
 }
 
 export async function planCancel(
@@ -53,15 +60,18 @@ function select(
 ) {
   const targets: { job: string; state: string; attempts: number }[] = [];
   const errors: SluiceError[] = [];
+  const identity: Record<string, unknown> = {};
   for (const id of new Set(ids)) {
     const job = jobs.get(id);
     const error = whyNot(id, job);
-    if (error === undefined) targets.push({ job: id, state: job!.state, attempts: job!.attempts });
-    else errors.push(error);
+    if (error !== undefined) {
+      errors.push(error);
+      continue;
+    }
+    const { state, attempts, uid, partition, offset } = job!;
+    targets.push({ job: id, state, attempts });
+    // IDs can be reused. A job's state is not part of its identity, because workers change it all the time.
+    identity[`job ${id}`] = uid ?? [partition, offset];
   }
-  // IDs can be reused. A job's state is not part of its identity, because workers change it all the time.
-  const identity = Object.fromEntries(
-    [...jobs].map(([id, job]) => [`job ${id}`, job.uid ?? [job.partition, job.offset]]),
-  );
   return { targets, errors, identity };
 }

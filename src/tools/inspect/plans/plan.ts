@@ -21,6 +21,11 @@ export interface Plan {
    * too.
    */
   readonly warnings?: readonly string[];
+  /**
+   * Why the change needs a confirmation even in a script, if that depends on the cluster's state: `topic prices is
+   * compacted, ...`. The warnings cover it too.
+   */
+  readonly hazard?: string | undefined;
   /** Why the brokers would reject the change: `you lack the Delete permission on orders`. */
   readonly refusal?: string | undefined;
   /** True if the brokers would reject only some of the targets. The warnings say which. */
@@ -38,10 +43,12 @@ export type Identity = Readonly<Record<string, unknown>>;
 export interface Preview extends Pick<Plan, 'offsets'> {
   /** A digest of each value in the plan's identity. */
   readonly digests: Readonly<Record<string, string>>;
+  /** True if the user saw that the change would be rejected, and none of its consequences. */
+  readonly isRejected?: boolean;
 }
 
 /** A plan as the console sends it to the page. */
-export interface ShownPlan extends Omit<Plan, 'identity' | 'offsets'> {
+export interface ShownPlan extends Omit<Plan, 'hazard' | 'identity' | 'offsets'> {
   readonly preview: Preview;
 }
 

@@ -15,7 +15,7 @@ const DIGEST_CHARS = 12;
 /** In `Plan.offsets`: the partition was unavailable, and the plan said that its number of records is unknown. */
 export const UNKNOWN_OFFSET = -1;
 
-export function previewOf({ identity = {}, offsets }: Plan): Preview {
+export function previewOf({ identity = {}, offsets, refusal }: Plan): Preview {
   const digestOf = (value: unknown): string =>
     createHash('sha256')
       .update(stringifyWithBigints([value]))
@@ -24,18 +24,20 @@ export function previewOf({ identity = {}, offsets }: Plan): Preview {
   return {
     digests: Object.fromEntries(Object.entries(identity).map(([name, value]) => [name, digestOf(value)])),
     offsets,
+    isRejected: refusal !== undefined,
   };
 }
 
 /**
- * Returns an error if `current` applies to something that was replaced or added since the preview. Something that is gone,
- * such as a job that has finished, is no conflict: the action reports it and continues with the rest.
+ * Returns an error if `current` applies to something that was replaced or added since the preview, or if it is no longer
+ * rejected. Something that is gone, such as a job that has finished, is no conflict: the action reports it and continues
+ * with the rest.
  */
 export function whyOutdated(preview: Preview, current: Plan, remedy: string): SluiceError | undefined {
   const [name] = Object.entries(previewOf(current).digests).find(([key, now]) => preview.digests[key] !== now) ?? [];
-  if (name === undefined) return undefined;
+  if (name === undefined && !(preview.isRejected && current.refusal === undefined)) return undefined;
   // A preview that was harmless or rejected identifies nothing, so the first difference need not be what has changed.
-  const changed = Object.keys(preview.digests).length === 0 ? 'the effect of this action' : name;
+  const changed = name === undefined || Object.keys(preview.digests).length === 0 ? 'the effect of this action' : name;
   const reason = current.refusal ?? `${changed} is not as previewed`;
   return new SluiceError('PREVIEW_OUTDATED', `${reason}, so nothing was changed`, { remedy });
 }

@@ -140,7 +140,7 @@ export async function planSchedule(
     action: `${times === undefined ? 'add' : 'replace'} the schedule ${schedule.name} of queue ${queue.topic}`,
     targets: [schedule],
     refusal: cron === undefined || isUnchanged ? undefined : whyInvalid(cron, timeZone),
-    identity: { [`schedule ${schedule.name}`]: times },
+    identity: { ...(await topicIdentity(queue.cluster, [queue.topic])), [`schedule ${schedule.name}`]: times },
   };
 }
 

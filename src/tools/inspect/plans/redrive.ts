@@ -23,8 +23,8 @@ const RUNS_AGAIN =
 export async function planRedrive(cluster: Cluster, request: RedriveRequest): Promise<Plan> {
   const { group, topic: named, from = group, records } = request;
   const topic = named ?? (await deadLetterTopicOf(cluster, from, undefined));
-  const identity = await topicIdentity(cluster, [topic]);
   const destinations = await RedriveDestinations.of(cluster, request);
+  const identity = await topicIdentity(cluster, [topic, ...destinations.topics]);
   if (records !== undefined) {
     const consequences = [RUNS_AGAIN, ...(await otherReaders(cluster, group, destinations.topics))];
     const targets = records.map((place) => ({ id: deadLetterIdOf(place) }));

@@ -1,6 +1,4 @@
-/**
- * Plans for creating and deleting topics, adding partitions and deleting records. See configs.ts for config changes.
- */
+/** Plans for creating and deleting topics, and for deleting records. See configs.ts for config changes. */
 import { formatPartitions } from '../../../client/admin/availability.ts';
 import type { DeleteRecordsRequest } from '../../../client/admin/partitions.ts';
 import { isSluice } from '../../../client/cluster/broker-connection.ts';
@@ -26,17 +24,6 @@ const MAX_CHECKED_TOPICS = 100;
 
 export function planTopicCreation(names: readonly string[]): Plan {
   return { action: `create ${names.length === 1 ? `the topic ${names[0]}` : formatCounted(names.length, 'topic')}` };
-}
-
-export function planNewPartitions(topic: string, count: number): Plan {
-  return {
-    action: `give topic ${topic} ${formatCounted(count, 'partition')}`,
-    consequences: [
-      "Keys may then map to different partitions, so consumers may read a key's new records before its older ones.",
-      'Consumers with auto.offset.reset=latest can miss the first records of a new partition.',
-      'The partition count cannot be reduced later.',
-    ],
-  };
 }
 
 export interface TopicDeletionPlan extends Plan {

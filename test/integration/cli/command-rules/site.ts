@@ -64,7 +64,7 @@ export class Site {
 
   /** `HOME` is the folder, `OTHER` and `REGISTRY` are the addresses of the second broker, and `TOKEN` is the id of a token. */
   async run(
-    line: string,
+    line: string | readonly string[],
     { user = 'admin', ...options }: RunOptions & { readonly user?: string } = {},
   ): Promise<CommandResult> {
     const token = line.includes('TOKEN') ? (await this.client.admin().listDelegationTokens())[0]!.id : '';
@@ -74,9 +74,9 @@ export class Site {
       REGISTRY: this.other.schemaRegistryUrl!,
       TOKEN: token,
     };
-    const args = line
-      .split(' ')
-      .map((word) => word.replace(/HOME|OTHER|REGISTRY|TOKEN/g, (name) => places[name as 'HOME']));
+    const args = (typeof line === 'string' ? line.split(' ') : line).map((word) =>
+      word.replace(/HOME|OTHER|REGISTRY|TOKEN/g, (name) => places[name as 'HOME']),
+    );
     const login = {
       SLUICE_BROKERS: this.cluster.broker(1).address,
       SLUICE_SECURITY_PROTOCOL: 'SASL_PLAINTEXT',

@@ -21,11 +21,6 @@ export interface Race {
 
 export const WITHOUT_RACE: Readonly<Record<string, string>> = {
   'POST /api/topics': 'fails if the topic exists',
-  'POST /api/queues/:id/pause': 'destroys nothing',
-  'POST /api/queues/:id/resume': 'destroys nothing',
-  'POST /api/queues/:id/limit': 'destroys nothing',
-  'PATCH /api/subjects/:name': 'destroys nothing',
-  'POST /api/subjects/:name/versions': 'destroys nothing',
   'cluster recover-quorum': 'holds the lock of a stopped node while it prompts',
   'profile create': 'changes a local file, not a cluster',
   'profile delete': 'changes a local file, not a cluster',
@@ -152,6 +147,11 @@ const RETENTION = ['PATCH /configs/topic/NAME', { set: { 'retention.ms': '360000
 const RESET = ['POST /groups/NAME/offsets', { to: 'latest', topics: [{ topic: 'NAME' }], dryRun: false }] as const;
 const RESET_LINE = 'groups reset-offsets NAME --topic NAME --to-latest --execute';
 const DELETE_OFFSETS_LINE = 'groups delete-offsets NAME --topic NAME --execute';
+const GROUP_SETTINGS: NonNullable<Race['requests']> = [
+  ['POST /queues/NAME/pause'],
+  ['POST /queues/NAME/resume'],
+  ['POST /queues/NAME/limit', { rateLimit: { max: 1, perMs: 1000 } }],
+];
 const outdated = (what: string) => new RegExp(`${what} is not as previewed, so nothing was changed`);
 
 export const RACES: readonly Race[] = [
@@ -215,6 +215,13 @@ export const RACES: readonly Race[] = [
     check: shows('config describe topic NAME --json', /3600000/),
   },
   {
+    title: 'the topic becomes compacted',
+    requests: [['POST /topics/NAME/partitions', { count: 2 }]],
+    prepare: TOPIC,
+    meanwhile: all('topics alter NAME --config cleanup.policy=compact'),
+    refused: outdated('the effect on topic \\S+'),
+  },
+  {
     title: 'a harmless change becomes harmful',
     requests: [RETENTION],
     prepare: all('topics create NAME --config retention.ms=1m'),
@@ -253,6 +260,22 @@ export const RACES: readonly Race[] = [
     prepare: GROUP,
     meanwhile: all('produce NAME', 'topics alter NAME -p 2', 'produce NAME -p 1'),
     check: hasOffsets(3n),
+  },
+  {
+    title: 'the group is deleted',
+    requests: [RESET],
+    commands: [RESET_LINE],
+    prepare: GROUP,
+    meanwhile: all('groups delete NAME'),
+    refused: outdated('group n\\d+x'),
+  },
+  {
+    title: 'someone else creates the group',
+    requests: [RESET],
+    commands: [RESET_LINE],
+    prepare: TOPIC,
+    meanwhile: all('groups reset-offsets NAME --topic NAME --to-offset 1 --execute'),
+    refused: outdated('group n\\d+x'),
   },
   {
     title: 'the group moves past the record',
@@ -317,6 +340,53 @@ export const RACES: readonly Race[] = [
     meanwhile: all('queues cancel NAME a', 'queues add NAME {} --id a --delay 2d'),
     refused: outdated('job a'),
     check: shows('queues job NAME a', /delayed/),
+  },
+  {
+    title: 'the job dies',
+    requests: [
+      ['POST /queues/NAME/retry', { ids: ['a'] }],
+      ['POST /queues/NAME/retry', { ids: ['a'], positions: ['0-0'] }],
+    ],
+    prepare: all('queues create NAME --attempts 1', 'queues add NAME {} --id a --delay 1d'),
+    meanwhile: all('queues retry NAME a', failJobs(/broken.*broken/s)),
+    refused: outdated('the state of job a'),
+    check: shows('queues job NAME a', /dead/),
+  },
+  {
+    title: 'a dead job, which the preview left out, is retried',
+    requests: [['POST /queues/NAME/cancel', { ids: ['a', 'b'] }]],
+    commands: ['queues cancel NAME a b'],
+    prepare: all(
+      'queues create NAME --attempts 1',
+      'queues add NAME {} --id a',
+      failJobs(/broken.*broken/s),
+      'queues add NAME {} --id b',
+    ),
+    meanwhile: all('queues retry NAME a'),
+    refused: outdated('job a'),
+    check: shows('queues job NAME a', /waiting/),
+  },
+  {
+    title: 'the queue is recreated',
+    requests: [...GROUP_SETTINGS, ['POST /queues/NAME/schedules', { name: 'rare', value: '{}', cron: '0 0 29 2 *' }]],
+    prepare: QUEUE,
+    meanwhile: all('topics delete NAME', QUEUE),
+    refused: outdated('topic n\\d+x'),
+  },
+  {
+    title: "the queue's group is deleted",
+    requests: GROUP_SETTINGS,
+    prepare: QUEUE,
+    meanwhile: all('groups delete NAME'),
+    refused: /has no group/,
+  },
+  {
+    title: 'the queue of the dead letters is recreated',
+    requests: [['POST /queues/NAME/redrive']],
+    commands: ['queues redrive NAME'],
+    prepare: all('queues create NAME --attempts 1', failJobs(/broken/)),
+    meanwhile: all('topics delete NAME', 'queues create NAME'),
+    refused: outdated('topic n\\d+x'),
   },
   {
     title: 'the job becomes due',
@@ -415,6 +485,16 @@ export const RACES: readonly Race[] = [
     check: async (site) => assert.equal((await site.client.admin().listDelegationTokens()).length, 1),
   },
 
+  {
+    title: 'the subject is deleted',
+    requests: [
+      ['PATCH /subjects/NAME', { mode: 'READONLY' }],
+      ['POST /subjects/NAME/versions', { type: 'AVRO', schema: '{"type":"record","name":"Order","fields":[]}' }],
+    ],
+    prepare: all('schemas register NAME order.avsc'),
+    meanwhile: all('schemas delete NAME'),
+    refused: outdated('subject \\S+'),
+  },
   {
     title: 'a version is registered',
     requests: [['DELETE /subjects/NAME'], ['DELETE /subjects/NAME/versions/latest']],

@@ -7,6 +7,7 @@ import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { shownValue } from '../../../../server/config/hidden-values.ts';
 import { MIN_IN_SYNC } from '../../../../server/config/min-isr.ts';
 import { brokersDeriveMinIsr } from '../../../inspect/cluster/min-isr.ts';
+import { checkNoLockout } from '../../../inspect/plans/configs.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import type { SafetyOptions } from '../../input/approve.ts';
@@ -51,6 +52,7 @@ export async function alterConfig(
   const resource = { type, name: name ?? '' };
   await rejectUnknownConfigs(admin, resource, options.reset);
   const configChange = { ...resource, set, append, subtract, remove: options.reset };
+  checkNoLockout(configChange);
   if (!options.dryRun) await confirmConfigChange(cluster, configChange, options);
   const [outcome] = await admin.alterConfigs([configChange], { validateOnly: options.dryRun });
   if (!outcome!.ok) {

@@ -57,8 +57,8 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
   }
   // The recheck only looks for conflicts. The offsets that are committed are those that the user saw.
   const makePlan = async (_: boolean, isRecheck = false) => {
-    const { isShare } = isRecheck ? await read() : offsets;
-    return planReset(cluster, { group, isShare, target }, changes);
+    const { exists, isShare } = isRecheck ? await read() : offsets;
+    return planReset(cluster, { group, exists, isShare, target }, changes);
   };
   if (changes.length > 0) await confirm(options, makePlan, 'terminal', 'warn');
   if (options.execute) {

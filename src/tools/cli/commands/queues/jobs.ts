@@ -37,6 +37,10 @@ interface ListFlags extends QueueFlags {
   readonly cursor?: string;
 }
 
+interface ChangeFlags extends QueueFlags, SafetyOptions {
+  readonly position?: string;
+}
+
 const COLUMNS = [
   'id',
   'name',
@@ -117,19 +121,21 @@ export async function printResult(
   printDone(flags, { queue, id, result }, stringifyWithBigints(result));
 }
 
-export function retry(queue: string, ids: readonly string[], flags: QueueFlags & SafetyOptions): Promise<void> {
+export function retry(queue: string, ids: readonly string[], flags: ChangeFlags): Promise<void> {
+  const positions = flags.position?.split(',');
   return onNamedQueue(queue, flags, async (named) => {
-    const plan = async () => reported(await planRetry(named, ids), flags);
+    const plan = async () => reported(await planRetry(named, ids, positions), flags);
     if (await approve(flags, plan))
-      printChanges(queue, await retryJobs(named, ids), flags, (id) => `Job ${id} is ready to run.`);
+      printChanges(queue, await retryJobs(named, ids, positions), flags, (id) => `Job ${id} is ready to run.`);
   });
 }
 
-export function cancel(queue: string, ids: readonly string[], flags: QueueFlags & SafetyOptions): Promise<void> {
+export function cancel(queue: string, ids: readonly string[], flags: ChangeFlags): Promise<void> {
+  const positions = flags.position?.split(',');
   return onNamedQueue(queue, flags, async (named) => {
-    const plan = async () => reported(await planCancel(named, ids), flags);
+    const plan = async () => reported(await planCancel(named, ids, positions), flags);
     if (await approve(flags, plan))
-      printChanges(queue, await cancelJobs(named, ids), flags, (id) => `Cancelled job ${id}.`);
+      printChanges(queue, await cancelJobs(named, ids, positions), flags, (id) => `Cancelled job ${id}.`);
   });
 }
 

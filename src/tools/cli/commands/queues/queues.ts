@@ -7,6 +7,10 @@ import { lazy } from '../lazy-action.ts';
 import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 import { asRedriveCommand, withListOptions } from './dead-letter-commands.ts';
 
+const POSITION = [
+  '--position <list>',
+  'partition and offset of each job, such as 0-17,1-4, to select among jobs that share an ID',
+] as const;
 const GROUP = ['--group <group>', 'share group that the workers use (default: the queue name)'] as const;
 const ATTEMPTS = ['--attempts <count>', 'maximum number of attempts per job, up to 100'] as const;
 const BACKOFF = ['--backoff <duration>', 'fixed backoff between attempts, such as 30s'] as const;
@@ -113,6 +117,7 @@ function addJobCommands(command: AddCommand): void {
     .action(lazy(async () => (await import('./jobs.ts')).printResult));
 
   addChangeOptions(command('retry <queue> <ids...>', 'retry dead jobs, or run delayed and retrying jobs immediately'))
+    .option(...POSITION)
     .option(...GROUP)
     .action(lazy(async () => (await import('./jobs.ts')).retry));
 
@@ -121,7 +126,10 @@ function addJobCommands(command: AddCommand): void {
       'cancel <queue> <ids...>',
       'cancel unfinished jobs for all groups; running jobs are notified through their abort signal',
     ),
-  ).action(lazy(async () => (await import('./jobs.ts')).cancel));
+  )
+    .option(...POSITION)
+    .option(...GROUP)
+    .action(lazy(async () => (await import('./jobs.ts')).cancel));
 }
 
 function addScheduleCommands(command: AddCommand): void {

@@ -1,9 +1,7 @@
 /** `sluice queues create`, `pause`, `resume` and `limit` */
 
-import { mayReadTopic } from '../../../../client/queue/admin/queue-counts.ts';
 import { createQueue } from '../../../../client/queue/queue-setup.ts';
-import { SluiceError } from '../../../../common/base/errors.ts';
-import type { QueueAction } from '../../../inspect/jobs.ts';
+import { type QueueAction, requireGroup } from '../../../inspect/jobs.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
 import {
   AFTER_PAUSE,
@@ -77,20 +75,16 @@ export async function limit(queue: string, max: string, flags: ChangeFlags & { r
   printDone(flags, { queue, group, rateLimit }, `Group ${group} has ${text}.`);
 }
 
-/**
- * Applies a change to the queue's group, and returns false for a dry run. Group configs can be set for any name, so the
- * group is verified first: otherwise, a wrong name would succeed without affecting the workers.
- */
+/** Applies a change to the queue's group, and returns false for a dry run. */
 function onGroup(queue: string, flags: ChangeFlags, plan: Plan, change: QueueAction<void>): Promise<boolean> {
   const { group = queue } = flags;
   return onQueue(queue, flags, async (jobs, setup, cluster) => {
-    if (await mayReadTopic(cluster, group, queue)) {
-      if (!(await approve(flags, () => plan))) return false;
-      await change(jobs, setup, cluster);
-      return true;
-    }
-    throw new SluiceError('GROUP_ID_NOT_FOUND', `queue ${queue} has no group ${group}`, {
-      remedy: `Specify its workers' group with --group. If it has never had a worker, first run sluice queues create ${queue}`,
-    });
+    await requireGroup(
+      { cluster, topic: queue, group },
+      `Specify its workers' group with --group. If it has never had a worker, first run sluice queues create ${queue}`,
+    );
+    if (!(await approve(flags, () => plan))) return false;
+    await change(jobs, setup, cluster);
+    return true;
   });
 }

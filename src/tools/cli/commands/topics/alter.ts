@@ -3,7 +3,7 @@
 import type { Outcome } from '../../../../client/admin/outcome.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
-import { planNewPartitions } from '../../../inspect/plans/topics.ts';
+import { planNewPartitions } from '../../../inspect/plans/new-partitions.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { confirm, type SafetyOptions } from '../../input/approve.ts';
@@ -58,8 +58,14 @@ export async function alterTopic(name: string, options: AlterTopicOptions): Prom
   if (!validateOnly) await confirmConfigChange(cluster, configChange, options);
   const changes: Outcome<Change>[] = [];
   if (count !== undefined) {
+    const makePlan = async (_: boolean, isRecheck = false) => {
+      const plan = await planNewPartitions(cluster, { name, count }, set['cleanup.policy']);
+      // A harmless change needs no prompt, and a rejected one reports its own error.
+      return validateOnly || isRecheck || plan.warnings !== undefined ? plan : undefined;
+    };
+    if (!validateOnly) await confirm(options, makePlan, 'terminal', 'warn');
     const [outcome] = await admin.createPartitions([{ name, count }], { validateOnly });
-    if (outcome!.ok) await confirm(options, () => planNewPartitions(name, count), 'never');
+    if (validateOnly && outcome!.ok) await confirm(options, makePlan);
     changes.push(outcomeOfChange(outcome!, { name, change: 'partitions', value: count }));
   }
   if (changesConfigs) {

@@ -13,11 +13,13 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { numberList } from '../../input/arguments.ts';
 import { readJsonFile } from '../../input/input-file.ts';
+import { NameSelection, type SelectionOptions } from '../../input/name-selection.ts';
 import { type OffsetSpec, parseOffsetSpec, resolveOffsetRange } from '../../input/offset-range.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
+import { matchingTopics } from './matching-topics.ts';
 import { selectPartitions } from './partitions.ts';
 
-interface DeleteRecordsOptions extends ClientOptions, SafetyOptions {
+interface DeleteRecordsOptions extends ClientOptions, SafetyOptions, SelectionOptions {
   readonly before?: string;
   readonly partition: readonly string[];
   readonly fromFile?: string;
@@ -30,18 +32,20 @@ export async function deleteRecords(names: readonly string[], options: DeleteRec
   if (!isFromOptions && !isFromFile) {
     throw new SluiceError('INVALID_ARGUMENT', 'specify topics and --before, or --from-file alone');
   }
+  const selection = new NameSelection('topic', names, options);
   const listed = fromFile === undefined ? undefined : await readOffsetFile(fromFile);
   const spec = before === undefined ? undefined : parseOffsetSpec('--before', before, systemClock.wallMs());
   const numbers = options.partition.flatMap((text) => numberList('--partition', text));
   await using cluster = await openCluster(options, 'sluice-topics');
+  const topics = options.regex ? await matchingTopics(new Admin(cluster), selection) : names;
   let deletions: readonly DeleteRecordsRequest[] =
-    listed ?? (await resolveOffsets(cluster, names, { spec: spec!, numbers }));
+    listed ?? (await resolveOffsets(cluster, topics, { spec: spec!, numbers }));
   const makePlan = async (isShown: boolean) => {
     const plan = await planRecordDeletion(cluster, deletions);
     if (isShown) deletions = previewedDeletions(deletions, plan.offsets);
     return plan;
   };
-  if (!(await approve(options, makePlan, 'keyboard', 'warn'))) return;
+  if (!(await approve(options, makePlan, options.regex ? 'always' : 'keyboard', 'warn'))) return;
   printOutcomes(
     await new Admin(cluster).deleteRecords(deletions),
     { json: options.json, columns: ['topic', 'partition', 'startOffset'] },

@@ -9,6 +9,7 @@ import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { NameSelection, PATTERN_HINT, type SelectionOptions } from '../../input/name-selection.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
 import { printMessage, reportError } from '../../output/output.ts';
+import { matchingTopics } from './matching-topics.ts';
 
 interface DeleteTopicsOptions extends ClientOptions, SafetyOptions, SelectionOptions {
   readonly ifExists: boolean;
@@ -21,14 +22,8 @@ export async function deleteTopics(given: readonly string[], options: DeleteTopi
   await using cluster = await openCluster(options, 'sluice-topics');
   const admin = new Admin(cluster);
   let names = given;
-  if (options.regex) {
-    // Brokers do not mark `_schemas` and the topics of other tools as internal.
-    const own = (await admin.listTopics()).filter(({ name, internal }) => !internal && !name.startsWith('_'));
-    names = selection.require(
-      own.map(({ name }) => name),
-      options.ifExists ? undefined : UNKNOWN,
-    );
-  } else if (given.some((name) => name.includes('*'))) printMessage(`note: ${PATTERN_HINT}`);
+  if (options.regex) names = await matchingTopics(admin, selection, { mayMatchNothing: options.ifExists });
+  else if (given.some((name) => name.includes('*'))) printMessage(`note: ${PATTERN_HINT}`);
   const makePlan = async (isShown: boolean) => {
     if (!isShown) {
       const withoutRequests = { action: 'delete topics', warnings: systemTopicWarnings(names) };
@@ -40,7 +35,7 @@ export async function deleteTopics(given: readonly string[], options: DeleteTopi
     names = plan.targets.map(({ name }) => name);
     return plan;
   };
-  if (!(await approve(options, makePlan, 'keyboard', 'warn'))) return;
+  if (!(await approve(options, makePlan, options.regex ? 'always' : 'keyboard', 'warn'))) return;
   const outcomes = names.length === 0 ? [] : await admin.deleteTopics(names);
   printOutcomes(
     outcomes.filter((each) => each.ok || !(options.ifExists && each.error.code === UNKNOWN)),

@@ -7,6 +7,8 @@ import { addRegexOption } from '../../input/name-selection.ts';
 import { lazy } from '../lazy-action.ts';
 import { addChangeOptions, addDestroyOptions } from '../safety-options.ts';
 
+const REGEX_RULES = '; topics that start with _ are never matched, and a script needs --yes';
+
 export function addTopicsCommand(program: Command): void {
   const topics = program.command('topics').description('create, list, describe, alter and delete topics');
   const command = clientCommands(topics);
@@ -42,24 +44,26 @@ function addWritingCommands(command: AddCommand): void {
     .option('--execute', 'with --replication-factor, start the reassignment')
     .action(lazy(async () => (await import('./alter.ts')).alterTopic));
 
-  addRegexOption(
-    addDestroyOptions(command('delete <topics...>', 'delete topics and all their records')),
-    '; topics that start with _ are never matched',
-  )
+  addRegexOption(addDestroyOptions(command('delete <topics...>', 'delete topics and all their records')), REGEX_RULES)
     .option('--if-exists', 'skip topics that do not exist', false)
     .action(lazy(async () => (await import('./delete.ts')).deleteTopics));
 
-  addDestroyOptions(
-    command(
-      'delete-records [topics...]',
-      'delete all records before an offset; use `--before end` to purge a topic without deleting it',
+  addRegexOption(
+    addDestroyOptions(
+      command(
+        'delete-records [topics...]',
+        'delete all records before an offset; use `--before end` to purge a topic without deleting it',
+      ),
     ),
+    REGEX_RULES,
   )
     .option('--before <offset>', 'first offset to keep: 42, end, -1000, @-7d, ... (see consume --help)')
     .option('-p, --partition <list>', 'partition numbers, such as 0,2 or 0-3 (repeatable; default: all)', collect, [])
-    .option(
-      '--from-file <file>',
-      'JSON file in kafka-delete-records format: {"partitions": [{"topic", "partition", "offset"}]}',
+    .addOption(
+      new Option(
+        '--from-file <file>',
+        'JSON file in kafka-delete-records format: {"partitions": [{"topic", "partition", "offset"}]}',
+      ).conflicts('regex'),
     )
     .action(lazy(async () => (await import('./delete-records.ts')).deleteRecords));
 }

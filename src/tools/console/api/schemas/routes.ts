@@ -43,8 +43,9 @@ export const schemaRoutes: readonly Route[] = [
   {
     method: 'PATCH',
     path: '/api/subjects/:name',
-    plan: ({ schemas, params, body }) =>
+    plan: ofSubject(({ schemas, params, body }) =>
       schemas.ask((registry) => planSchemaSettings(registry, params['name'], settingsIn(body))),
+    ),
     handle: changeSubject,
   },
   { method: 'DELETE', path: '/api/subjects/:name', plan: planDeletion, handle: deleteSchemas },
@@ -52,7 +53,7 @@ export const schemaRoutes: readonly Route[] = [
   {
     method: 'POST',
     path: '/api/subjects/:name/versions',
-    plan: planOfRegistration,
+    plan: ofSubject(planOfRegistration),
     handle: registerSchema,
   },
   { method: 'GET', path: '/api/subjects/:name/versions/:version', handle: readVersion },
@@ -131,6 +132,15 @@ async function settingOf(read: (orDefault: boolean) => Promise<string | undefine
   const own = await read(false).catch(unlessNotFound).catch(ifRejected);
   const value = own ?? (await read(true).catch(unlessNotFound).catch(ifRejected));
   return value === undefined ? null : { value, isInherited: own === undefined };
+}
+
+/** Registries accept versions and settings for any name, so a change could bring back a subject that was just deleted. */
+function ofSubject(makePlan: (request: ApiRequest) => Promise<Plan>): typeof makePlan {
+  return async (request) => {
+    const subject = request.params['name']!;
+    const versions = await request.schemas.ask((registry) => registry.versions(subject)).catch(unlessHidden);
+    return { ...(await makePlan(request)), identity: { [`subject ${subject}`]: versions !== undefined } };
+  };
 }
 
 function settingsIn(body: unknown): ChangeSubjectRequest {

@@ -9,7 +9,7 @@ import { sluiceQuery } from '../../../../common/protocol/apis/sluice-query.ts';
 import { whyWithoutEffect } from '../../../../server/config/without-effect.ts';
 import { invalidRequest, RequestError } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
-import { planConfigChange } from '../../../inspect/plans/configs.ts';
+import { checkNoLockout, planConfigChange } from '../../../inspect/plans/configs.ts';
 import { validated } from '../../../inspect/plans/rejections.ts';
 import type { ChangeConfigsRequest, ConfigEntry, ConfigResourceType, Done } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
@@ -24,9 +24,8 @@ export const configRoutes: readonly Route[] = [
     method: 'PATCH',
     path: '/api/configs/:type/:name',
     plan: async (request) => {
-      const change = changeOf(request);
-      const validate = () => request.admin.alterConfigs([change], { validateOnly: true }).then(allOrThrow);
-      return validated(await planConfigChange(request.cluster, change), validate);
+      const plan = await planConfigChange(request.cluster, changeOf(request));
+      return validated(plan, () => changeConfigs(request, { validateOnly: true }));
     },
     handle: changeConfigs,
   },
@@ -81,8 +80,10 @@ async function isServedBySluice({ cluster }: ApiRequest, { type, name }: ConfigR
   return answers.length > 0 && !answers.includes(false);
 }
 
-async function changeConfigs(request: ApiRequest): Promise<Done> {
-  allOrThrow(await request.admin.alterConfigs([changeOf(request)]));
+async function changeConfigs(request: ApiRequest, { validateOnly = false } = {}): Promise<Done> {
+  const change = changeOf(request);
+  checkNoLockout(change);
+  allOrThrow(await request.admin.alterConfigs([change], { validateOnly }));
   return {};
 }
 

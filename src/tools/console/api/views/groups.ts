@@ -249,7 +249,7 @@ async function resetOf({ params, body, cluster }: ApiRequest, previewed?: Plan['
   const { to, topics, dryRun: isDryRun } = checkedBody<ResetOffsetsRequest>(body, checks, {});
   const wanted = parseTarget(to);
   const group = params['id']!;
-  const { isShare, committed, commit } = await fromCoordinator(cluster, { kind: 'group', key: group }, () =>
+  const { exists, isShare, committed, commit } = await fromCoordinator(cluster, { kind: 'group', key: group }, () =>
     resettableOffsets(cluster, group),
   );
   const selected = await selectedPartitions(cluster, topics);
@@ -259,7 +259,7 @@ async function resetOf({ params, body, cluster }: ApiRequest, previewed?: Plan['
   const { unavailable } = await readablePartitions(cluster, partitions);
   if (unavailable.length > 0) throw incompleteResult(unavailable);
   const planned = await planOffsetReset(cluster, partitions, { target, committed });
-  return { group, isShare, target, planned, commit, isDryRun };
+  return { group, exists, isShare, target, planned, commit, isDryRun };
 }
 
 function parseTarget(text: string): OffsetTarget {

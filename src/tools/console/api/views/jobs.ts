@@ -22,6 +22,7 @@ import {
   checkedValue,
   jobNotFound,
   type QueueAction,
+  requireGroup,
   scheduleNotFound,
   shownJob,
   shownSchedule,
@@ -29,6 +30,7 @@ import {
 } from '../../../inspect/jobs.ts';
 import { planCancel, planRetry } from '../../../inspect/plans/jobs.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
+import { topicIdentity } from '../../../inspect/plans/preview.ts';
 import {
   checkQueueGroup,
   planPause,
@@ -68,19 +70,19 @@ export const jobRoutes: readonly Route[] = [
   {
     method: 'POST',
     path: '/api/queues/:id/pause',
-    plan: (request) => ifQueue(request, planPause(request.params['id']!)),
-    handle: (request) => change(request, (queue) => queue.pause()),
+    plan: (request) => planOfGroup(request, planPause(request.params['id']!)),
+    handle: (request) => changeGroup(request, (queue) => queue.pause()),
   },
   {
     method: 'POST',
     path: '/api/queues/:id/resume',
-    plan: (request) => ifQueue(request, planResume(request.params['id']!)),
-    handle: (request) => change(request, (queue) => queue.resume()),
+    plan: (request) => planOfGroup(request, planResume(request.params['id']!)),
+    handle: (request) => changeGroup(request, (queue) => queue.resume()),
   },
   {
     method: 'POST',
     path: '/api/queues/:id/limit',
-    plan: (request) => ifQueue(request, planRateLimit(request.params['id']!, limitOf(request.body))),
+    plan: (request) => planOfGroup(request, planRateLimit(request.params['id']!, limitOf(request.body))),
     handle: limit,
   },
   { method: 'GET', path: '/api/queues/:id/jobs', handle: listJobs },
@@ -130,8 +132,16 @@ function onQueue<T>({ cluster, params, query }: ApiRequest, action: QueueAction<
   return withQueue(cluster, query.get('topic') ?? params['id']!, params['id'], action);
 }
 
-function ifQueue(request: ApiRequest, plan: Plan): Promise<Plan> {
-  return validated(plan, () => onQueue(request, () => Promise.resolve()));
+async function planOfGroup(request: ApiRequest, plan: Plan): Promise<Plan> {
+  const identity = await topicIdentity(request.cluster, [queueOf(request).topic]);
+  return validated({ ...plan, identity }, () => changeGroup(request, () => Promise.resolve()));
+}
+
+function changeGroup(request: ApiRequest, action: QueueAction<void>): Promise<object> {
+  return change(request, async (...queue) => {
+    await requireGroup(queueOf(request));
+    await action(...queue);
+  });
 }
 
 function queueOf({ cluster, params, query }: ApiRequest): NamedQueue {
@@ -161,7 +171,7 @@ function newQueueOf(body: unknown) {
 
 async function limit(request: ApiRequest): Promise<object> {
   const rateLimit = limitOf(request.body);
-  return change(request, (_, setup) => setup.setRateLimit(rateLimit ?? false));
+  return changeGroup(request, (_, setup) => setup.setRateLimit(rateLimit ?? false));
 }
 
 function limitOf(body: unknown): RateLimit | undefined {
@@ -269,7 +279,11 @@ async function changeJobs(
   const changes = await apply(queueOf(request), ids, positions);
   const changed = changes.filter(({ error }) => error === undefined).map(({ id }) => id);
   if (changed.length === 0) throw changes[0]!.error;
-  return { changed, problems: changes.flatMap(({ error, warning }) => error?.message ?? warning ?? []) };
+  return {
+    changed,
+    hasRestarted: changes.some(({ wasDead }) => wasDead),
+    problems: changes.flatMap(({ error, warning }) => error?.message ?? warning ?? []),
+  };
 }
 
 async function planOfJobs(request: ApiRequest, makePlan: typeof planRetry): Promise<Plan> {

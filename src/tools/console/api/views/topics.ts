@@ -17,10 +17,9 @@ import { expiresByTime, reportFutureTimestamps } from '../../../inspect/checks/r
 import { allOffsets } from '../../../inspect/cluster/all-offsets.ts';
 import { logDirectoriesOf } from '../../../inspect/cluster/replica-sizes.ts';
 import { readAddingReplicas, silentReplicas } from '../../../inspect/cluster/replica-status.ts';
-import { topicIdentity } from '../../../inspect/plans/preview.ts';
+import { planNewPartitions } from '../../../inspect/plans/new-partitions.ts';
 import { validated } from '../../../inspect/plans/rejections.ts';
 import {
-  planNewPartitions,
   planRecordDeletion,
   planTopicCreation,
   planTopicDeletion,
@@ -76,11 +75,7 @@ export const topicRoutes: readonly Route[] = [
   {
     method: 'POST',
     path: '/api/topics/:name/partitions',
-    plan: async ({ admin, cluster, params, body }) => {
-      const [name, count] = [params['name']!, countOf(body)];
-      const validate = () => admin.createPartitions([{ name, count }], { validateOnly: true }).then(allOrThrow);
-      return validated({ ...planNewPartitions(name, count), identity: await topicIdentity(cluster, [name]) }, validate);
-    },
+    plan: ({ cluster, params, body }) => planNewPartitions(cluster, { name: params['name']!, count: countOf(body) }),
     handle: addPartitions,
   },
   {

@@ -40,6 +40,13 @@ export async function rejectIfPreviewable(change: Change): Promise<void> {
   throw new ApiError(0, 'PREVIEW_OUTDATED', message, 'Review the new preview.');
 }
 
+/** For a dialog that sends other requests before the confirmed one, which would be too late to be refused. */
+export async function rejectIfOutdated(confirmed: Change): Promise<void> {
+  await fetchPlan(confirmed).catch((error: unknown) => {
+    if (asApiError(error).code === 'PREVIEW_OUTDATED') throw error;
+  });
+}
+
 /** Fetches a dry run of the change, and fetches it again whenever the user edits the change. */
 export function usePlan(change: Change | undefined): PlanState {
   const wanted = change && JSON.stringify(change);

@@ -44,24 +44,41 @@ export function ConfigDialog(props: ConfigDialogProps) {
 }
 
 function ConfigForm({ type, resource, entry, onClose }: ConfigDialogProps) {
-  const { name, source } = entry;
+  const { name, source, synonyms } = entry;
   const [text, setText] = useState(entry.value ?? '');
   const { value } = typedValue(name, text);
   const [isReset, setReset] = useState(false);
+  // Brokers accept the balancer's configs only for the whole cluster.
+  const [isForAll, setForAll] = useState(name.startsWith('sluice.balancer.') && source !== 'broker');
+  const ofAll = synonyms.find((each) => each.source === 'all brokers' && each.name === name);
+  const [target, current] = isForAll ? ['', ofAll?.value] : [resource, entry.value ?? ''];
   const change: ChangeConfigsRequest = isReset ? { reset: [name] } : { set: { [name]: value ?? text } };
-  const isChanged = isReset || (value !== undefined && value !== (entry.value ?? ''));
+  const isChanged = isReset || (value !== undefined && value !== current && (text !== '' || entry.value !== null));
+  const where = isForAll ? ' for all brokers' : '';
+  const onScope = (isChecked: boolean): void => {
+    setForAll(isChecked);
+    setReset(false);
+  };
   return (
     <ChangeDialog
       title={name}
       action="Save"
-      command={isChanged ? commands.value.changeConfigs(type, resource, change) : undefined}
-      change={{ method: 'PATCH', url: buildUrl(['api', 'configs', type, resource]), body: change }}
-      done={isReset ? `${name} was reset to its default.` : `${name} was updated.`}
+      command={isChanged ? commands.value.changeConfigs(type, target, change) : undefined}
+      change={{ method: 'PATCH', url: buildUrl(['api', 'configs', type, target]), body: change }}
+      done={isReset ? `${name} was reset to its default${where}.` : `${name} was updated${where}.`}
       onClose={onClose}
     >
       <Explanation entry={entry} />
       {!isReset && entry.withoutEffect === null && <ValueField entry={entry} value={text} onInput={setText} />}
-      {source === type && <Check label="Use the default" isChecked={isReset} onChange={setReset} />}
+      {type === 'broker' && <Check label="Apply to all brokers" isChecked={isForAll} onChange={onScope} />}
+      {isForAll && (
+        <p class="quiet">
+          A broker that has its own value keeps it{source === 'broker' && `, as broker ${resource} does`}.
+        </p>
+      )}
+      {(isForAll ? ofAll !== undefined : source === type) && (
+        <Check label="Use the default" isChecked={isReset} onChange={setReset} />
+      )}
     </ChangeDialog>
   );
 }

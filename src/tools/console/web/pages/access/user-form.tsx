@@ -10,7 +10,7 @@ import {
   type UserPermissions,
 } from '../../../../../common/security/user-permissions.ts';
 import type { Acl, ChangePermissionsRequest, SaveUserRequest, TopicSummary, User } from '../../../api/api-types.ts';
-import { type Change, sendChange, usePlan, withFields } from '../../browser/plan.ts';
+import { type Change, rejectIfOutdated, sendChange, usePlan, withFields } from '../../browser/plan.ts';
 import { useResource } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
 import { Button, Select, TextField } from '../../components/controls.tsx';
@@ -111,6 +111,7 @@ function ChangeUser({ user: { name, mechanism }, onClose }: { user: User; onClos
   const steps = password === '' ? form.commands : [...form.commands, commands.value.saveUser({ name, mechanism })];
   // Change the password last, because changing one's own password ends the session.
   const save = async (confirmed: Change): Promise<void> => {
+    await rejectIfOutdated(confirmed);
     await form.save();
     if (password !== '') await sendChange(withFields(confirmed, { password }));
   };

@@ -64,7 +64,8 @@ function selectedPartitions({ partitions }: Proposal, topic: TopicDetails): numb
 export function ReassignDialog({ topic, partition, from, onClose }: ReassignDialogProps) {
   const details = useResource<TopicDetails>(buildUrl(['api', 'topics', topic]), Number.POSITIVE_INFINITY);
   const brokers = useResource<Broker[]>('/api/brokers', Number.POSITIVE_INFINITY);
-  const running = useResource<Reassignment[]>('/api/reassignments').data?.filter((each) => each.topic === topic) ?? [];
+  const allRunning = useResource<Reassignment[]>('/api/reassignments').data ?? [];
+  const running = allRunning.filter((each) => each.topic === topic);
   const [draft, setDraft] = useState<Draft>({
     partitions: partition === undefined ? '' : String(partition),
     brokers: undefined,
@@ -87,7 +88,8 @@ export function ReassignDialog({ topic, partition, from, onClose }: ReassignDial
     <ChangeDialog
       title={`Move replicas of ${topic}`}
       action="Move replicas"
-      command={body && commands.value.reassign(body)}
+      // The CLI starts no reassignment while another one is in progress.
+      command={body && (allRunning.length > 0 ? null : commands.value.reassign(body))}
       isWide
       isDangerous={moves?.some(dropsReplicas)}
       change={{ method: 'POST', url: '/api/reassignments', body }}

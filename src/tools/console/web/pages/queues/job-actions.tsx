@@ -78,29 +78,31 @@ function ActionDialog({ target, action, jobs: chosen, onChanged, onClose }: Acti
   const [jobs, setJobs] = useState(chosen);
   const ids = jobs.map(({ id }) => id);
   const body = { ids, positions: jobs.map(({ position }) => position) };
-  const { title, done } = ACTIONS[action];
+  const { title } = ACTIONS[action];
   const isCancel = action === 'cancel';
-  const change = { method: 'POST', url: queueUrl(target, [isCancel ? 'cancel' : 'retry']), body } as const;
-  const apply = async (confirmed: Change): Promise<number> => {
-    const { changed, problems } = await sendChange<ChangeJobsResponse>(confirmed);
+  const verb = isCancel ? 'cancel' : 'retry';
+  const change = { method: 'POST', url: queueUrl(target, [verb]), body } as const;
+  const apply = async (confirmed: Change): Promise<string> => {
+    const { changed, hasRestarted, problems } = await sendChange<ChangeJobsResponse>(confirmed);
     onChanged?.();
-    if (problems.length === 0) return changed.length;
+    // A job may have died since the list was loaded. The preview has then said that it runs again.
+    const done = `${ACTIONS[hasRestarted ? 'retry' : action].done} ${plural(changed.length, 'job')}`;
+    if (problems.length === 0) return done;
     setJobs(jobs.filter(({ id }) => !changed.includes(id)));
     await reloadAll();
     const more = problems.length > MAX_SHOWN_PROBLEMS ? `, and ${problems.length - MAX_SHOWN_PROBLEMS} more` : '';
-    const message = `${done} ${plural(changed.length, 'job')}, but ${problems.slice(0, MAX_SHOWN_PROBLEMS).join('; ')}${more}.`;
+    const message = `${done}, but ${problems.slice(0, MAX_SHOWN_PROBLEMS).join('; ')}${more}.`;
     throw new ApiError(400, 'INCOMPLETE', message, undefined);
   };
-  const command = isCancel ? commands.value.cancelJobs(target, ids) : commands.value.retryJobs(target, ids);
   return (
     <ChangeDialog
       title={title(chosen.length === 1 ? `job ${chosen[0]!.id}` : plural(chosen.length, 'job'))}
       action={title(chosen.length === 1 ? 'job' : 'jobs')}
       isDangerous={isCancel}
-      command={ids.length === 0 ? undefined : command}
+      command={ids.length === 0 ? undefined : commands.value.changeJobs(target, verb, body)}
       change={change}
       onApply={apply}
-      done={(count) => `${done} ${plural(count, 'job')}.`}
+      done={(done) => `${done}.`}
       onClose={onClose}
     />
   );

@@ -1,0 +1,148 @@
+/** Changes that a script must confirm with --yes because of the cluster's state, and changes that are refused. */
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import { Site } from './command-rules/site.ts';
+
+const DAY_MS = 86_400_000;
+const TERMINAL = ['stdin', 'stderr'] as const;
+
+let site: Site;
+before(async () => {
+  site = await Site.start(['operator']);
+});
+after(() => site.close());
+
+/** Without the offsets, which retention changes at any time. */
+async function settings(): Promise<unknown> {
+  await site.settle();
+  const admin = site.client.admin();
+  const topics = (await admin.listTopics()).filter(({ internal }) => !internal);
+  const configs = await admin.describeConfigs([
+    ...['', '1', '2'].map((name) => ({ type: 'broker' as const, name })),
+    ...topics.map(({ name }) => ({ type: 'topic' as const, name })),
+  ]);
+  return [
+    Object.fromEntries(topics.map(({ name, partitions }) => [name, partitions.length])),
+    Object.fromEntries(configs.map((each) => [each.name, each.ok && each.entries.map(({ value }) => value).join()])),
+  ];
+}
+
+/** Asserts that the command fails and changes nothing. */
+async function refused(line: string, reason: RegExp, options?: Parameters<Site['run']>[1]): Promise<void> {
+  const state = await settings();
+  const { code, stderr } = await site.run(line, options);
+  assert.match(stderr, reason);
+  assert.notEqual(code, 0);
+  assert.deepEqual(await settings(), state);
+}
+
+async function applied(line: string, options?: Parameters<Site['run']>[1]): Promise<string> {
+  const { code, stderr } = await site.run(line, options);
+  assert.equal(code, 0, stderr);
+  await site.settle();
+  return stderr;
+}
+
+async function create(topic: string, configs: Record<string, string>, agesInDays: readonly number[]): Promise<void> {
+  await site.client.admin().createTopic({ name: topic, partitions: 1, configs });
+  await site.settle();
+  const producer = site.client.producer();
+  for (const days of agesInDays)
+    await producer.send({ topic, key: 'k', value: 'v', timestamp: Date.now() - days * DAY_MS });
+}
+
+describe('adding partitions', () => {
+  const MOVES = /is compacted.* keys move/;
+
+  for (const policy of ['compact', 'compact,delete']) {
+    it(`needs a confirmation with cleanup.policy=${policy} once the topic has records`, async () => {
+      const topic = policy.replace(',', '-');
+      await create(topic, { 'cleanup.policy': policy }, []);
+      assert.equal(await applied(`topics alter ${topic} -p 2`, { terminal: TERMINAL }), '');
+      await site.client.producer().send({ topic, key: 'k', value: 'v' });
+      const line = `topics alter ${topic} -p 3 --config segment.ms=600000`;
+      await refused(line, /error: topic \S+ is compacted, and keys move .* needs --yes/);
+      await refused(line, /is compacted.* keys move.*\[y\/N].*cancelled/s, { terminal: TERMINAL, input: 'n\n' });
+      await refused(`topics alter ${topic} -p 1`, /^error: (?!.*--yes)/);
+      assert.match(await applied(`${line} --dry-run`), MOVES);
+      assert.match(await applied(`${line} --yes`), MOVES);
+      await applied(`topics alter ${topic} -p 4`, { terminal: TERMINAL, input: 'y\n' });
+      assert.equal((await site.client.admin().describeTopics([topic]))[0]!.partitions.length, 4);
+    });
+  }
+
+  it('needs none for a plain topic, unless the same command compacts it', async () => {
+    await create('plain', {}, [0]);
+    assert.equal(await applied('topics alter plain -p 2', { terminal: TERMINAL }), '');
+    await refused('topics alter plain -p 3 --config cleanup.policy=compact', /needs --yes/);
+  });
+
+  it('warns and proceeds if the user may not read the cleanup.policy', async () => {
+    await create('hidden', { 'cleanup.policy': 'compact' }, [0]);
+    await applied('acls create --user operator --topic hidden --operation alter');
+    assert.match(await applied('topics alter hidden -p 2', { user: 'operator' }), /warning: .* cannot be read/);
+  });
+});
+
+describe('lowering a retention time in a script', () => {
+  const commit = (topic: string, offset: number) =>
+    applied(`groups reset-offsets of-${topic} --topic ${topic} --to-offset ${offset} --execute`);
+
+  it('needs --yes only if unread records are already too old', async () => {
+    await create('orders', {}, [5, 3, 0]);
+    await commit('orders', 1);
+    const reason = /unread records of 1 group \(of-orders\) are already older .* needs --yes/;
+    for (const line of [
+      'config alter topic orders --set retention.ms=2d',
+      'topics alter orders -p 2 --config retention.ms=2d',
+      'config alter broker --set log.retention.ms=2d',
+      'config alter broker 1 --set log.retention.ms=2d',
+    ])
+      await refused(line, reason);
+    await refused('topics alter orders --config retention.ms=2d', reason, { terminal: ['stdin'] });
+    await applied('topics alter orders --config retention.ms=4d');
+    await applied('topics alter orders --config retention.bytes=1GiB');
+    await applied('topics alter orders --config retention.ms=2d --dry-run');
+    await applied('topics alter orders --config retention.ms=2d --yes');
+  });
+
+  it('covers a reset to a lower default', async () => {
+    await create('archive', { 'retention.ms': '-1' }, [30]);
+    await commit('archive', 0);
+    await refused('topics alter archive --reset retention.ms', /needs --yes/);
+    await commit('archive', 1);
+    await applied('topics alter archive --reset retention.ms');
+  });
+
+  it('needs no --yes for a queue, which keeps its unfinished jobs', async () => {
+    await applied('queues create mails');
+    await site.client.producer().send({ topic: 'mails', value: '{}', timestamp: Date.now() - 3 * DAY_MS });
+    await applied('topics alter mails --config retention.ms=1d');
+  });
+
+  it('warns and proceeds if the user may not see the groups', async () => {
+    await create('audit', {}, [3]);
+    await commit('audit', 0);
+    await applied('acls create --user operator --topic audit --operation alter-configs --operation describe');
+    const said = await applied('topics alter audit --config retention.ms=1d', { user: 'operator' });
+    assert.match(said, /warning: Groups and queues that you have no permission to describe/);
+  });
+});
+
+describe('a broker config', () => {
+  it('of the balancer is rejected for one broker', async () => {
+    await refused('config alter broker 2 --set sluice.balancer.enable=true', /only be set for all brokers/);
+    await applied('config alter broker 2 --reset sluice.balancer.enable');
+    await applied('config alter broker --set sluice.balancer.interval.ms=1h');
+  });
+
+  it('that locks out every client is refused, even with --yes', async () => {
+    for (const rest of [
+      '--set max.connections=0',
+      '2 --set max.connections=00 --yes',
+      '--set max.connections=0 --dry-run',
+    ])
+      await refused(`config alter broker ${rest}`, /would lock out every client/);
+    await applied('config alter broker 2 --set listener.name.later.max.connections=0');
+  });
+});
