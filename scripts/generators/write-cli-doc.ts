@@ -100,13 +100,28 @@ Delete 2 topics with all records? [y/N]
 - \`--yes\` skips the confirmation prompt.
 - A dry run exits with a non-zero code if the brokers would reject the change, or any part of it.
 - Commands also ask for confirmation before a config change that loses data or blocks clients, and before lowering the
-  replication factor. When run from a script, they print the warnings instead.
+  replication factor. When run from a script, they print the warnings instead, except in the cases below.
 - Deleting or resetting a queue's group from a script also prints a warning, because finished jobs will run again.
 - \`queues redrive\` and \`groups redrive\` ask for confirmation before resending all dead letters.
-- Commands never prompt when there is no terminal. In scripts, \`mirrors promote\`, \`mirrors failover\` and
-  \`mirrors create --reverse\` require \`--yes\`.
 - Commands that have an \`--execute\` option perform a dry run unless you pass it.
 - With \`--dry-run --json\`, a command prints either its usual JSON output or \`{"executed": false, "action": "...", "targets": [...]}\`.
+
+### Changes that need --yes in a script
+
+Commands never prompt when there is no terminal. Without \`--yes\`, these fail with \`NOT_CONFIRMED\` and change nothing:
+
+| Change | Reason |
+|---|---|
+| \`topics delete --regex\`, \`topics delete-records --regex\` | A pattern can match more topics than you expect. |
+| Adding partitions to a compacted topic that has records | Keys move to other partitions. Their old values stay behind, and later tombstones do not delete them. |
+| Lowering or resetting \`retention.ms\` or \`log.retention.ms\`, if a group has unread records that are already older than the new limit | The next retention check can delete those records. A plain \`30\` means 30 milliseconds, so write \`30d\` for days. |
+| \`mirrors promote\`, \`mirrors failover\`, \`mirrors create --reverse\` | They cannot be undone. |
+
+If a command cannot read the topic's configs or the groups' offsets, it prints a warning and proceeds. The image's \`kafka-topics\`
+and \`kafka-configs\`, and other clients, need no confirmation.
+
+The CLI and the console always refuse \`max.connections=0\`, because no client could connect to undo it, even after a restart. To close
+one listener, set \`listener.name.LISTENER.max.connections=0\`.
 
 ### If the cluster changes before you confirm
 
@@ -116,12 +131,12 @@ the current state.
 - Deleting records, resetting offsets and redriving dead letters use the previewed offsets. Records and partitions that were
   added since are left alone.
 - If the action would now apply to something else, it fails with \`PREVIEW_OUTDATED\`, changes nothing, and shows a new preview.
-  Examples are a recreated topic, a transaction that has ended, a reused job ID, and a new
-  schema version. To fence a producer whose transactions are too short to confirm, use \`transactions terminate --yes\`.
+  Examples are a recreated topic, a deleted group, a transaction that has ended, a reused job ID, a job that has died, and a new
+  schema version. The same goes for an action that the preview showed as rejected. To fence a producer whose transactions are too short to confirm, use \`transactions terminate --yes\`.
 - If the console could not preview an action, confirming tries the preview again and shows it. If it fails again, the action
   is applied unchecked, so that an outage does not block repairs.
 - The check is a separate request just before the action, so it can miss a simultaneous change. It cannot detect a recreated
-  user with the same mechanisms, or a recreated topic on brokers without topic IDs.
+  user with the same mechanisms, a recreated group of the same type, or a recreated topic on brokers without topic IDs.
 
 ### Warnings about data loss and blocked clients
 

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { findRoute } from '../../../src/server/http/router.ts';
 import { EquivalentCommands } from '../../../src/tools/console/api/equivalent-commands.ts';
 import { ROUTES } from '../../../src/tools/console/web-console.ts';
@@ -80,14 +81,11 @@ describe('the equivalent command does the same as the button', () => {
       await (typeof step === 'string' ? site.output(step, { input: 'a\nb\nc\n' }) : step(site));
     assert.doesNotMatch(await observe(), action.expected);
     await apply(action);
-    let outcome = '';
-    await site
-      .waitFor(`${action.expected} after ${action.command}`, async () => {
-        outcome = await observe();
-        return action.expected.test(outcome);
-      })
-      .catch((error) => assert.fail(`${error.message}: ${outcome}`));
-    return outcome;
+    return eventually(async () => {
+      const outcome = await observe();
+      assert.match(outcome, action.expected);
+      return outcome;
+    });
   }
 
   for (const [index, { command }] of actionsOn('NAME', commands).entries()) {

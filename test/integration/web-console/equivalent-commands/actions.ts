@@ -25,7 +25,7 @@ export interface Action {
 export const WITHOUT_BUTTON = ['DELETE /api/queues/:id/jobs/:job'];
 
 /** Fields that differ between two runs of the same action. */
-const VOLATILE = /^(uid|topicId|coordinator|leader|producerId|timestamp|\w+At|\w+Timestamp)$/;
+const VOLATILE = /^(id|uid|coordinator|leader|producerId|timestamp|\w+At|\w+Timestamp)$/;
 
 /** The JSON output of commands, or their error codes. */
 const shown =
@@ -248,7 +248,7 @@ function queues(name: string, commands: EquivalentCommands): Action[] {
   ];
 }
 
-/** A dead job at 0-0, whose ID a delayed job has taken. */
+/** A dead job at 0-0, whose ID a delayed job at 1-0 has taken. */
 function jobs(name: string, commands: EquivalentCommands): Action[] {
   const target = { topic: name, group: `${name}-workers` };
   const post = (path: string) => `POST /queues/${target.group}/${path}?topic=${name}`;
@@ -265,10 +265,10 @@ function jobs(name: string, commands: EquivalentCommands): Action[] {
     await working;
   };
   const prepare = [
-    `queues create ${name} --group ${target.group} --keep-ids 0s`,
-    `queues add ${name} "old" --id inv-7`,
+    `queues create ${name} --group ${target.group} --keep-ids 0s -p 2`,
+    `queues add ${name} "old" --id inv-7 --key a`,
     die,
-    `queues add ${name} "new" --id inv-7 --delay 1d`,
+    `queues add ${name} "new" --id inv-7 --key d --delay 1d`,
   ];
   const observe: Observe = async (site) => {
     const pages = await Promise.all(
@@ -290,8 +290,8 @@ function jobs(name: string, commands: EquivalentCommands): Action[] {
   const restarted = /^"old" waiting,"new" delayed$/;
   return [
     change('retry', '0-0', restarted),
-    change('retry', DELAYED_AT, /^"new" waiting$/),
-    change('cancel', DELAYED_AT, /^"old" waiting,"new" cancelled$/, `queues redrive ${target.group}`),
+    change('retry', '1-0', /^"new" waiting$/),
+    change('cancel', '1-0', /^"old" waiting,"new" cancelled$/, `queues redrive ${target.group}`),
     ...[{}, { records: [{ partition: 0, offset: '0' }] }, { topic: `dlq.${target.group}` }].map((body) => {
       return {
         request: `POST /queues/${target.group}/redrive`,
@@ -304,9 +304,6 @@ function jobs(name: string, commands: EquivalentCommands): Action[] {
     }),
   ];
 }
-
-/** The records in between hold the state of the dead job. */
-const DELAYED_AT = '0-2';
 
 function access(name: string, commands: EquivalentCommands): Action[] {
   const acl: Acl = {
@@ -477,7 +474,7 @@ function transactions(name: string, commands: EquivalentCommands): Action[] {
       site.output(`transactions describe ${name} --json`),
       site.output(`topics offsets ${name} --json`),
     ]);
-    return `${JSON.parse(transaction).state} at ${JSON.parse(end)[0].offset}`;
+    return `${JSON.parse(transaction)[0].state} at ${JSON.parse(end)[0].offset}`;
   };
   const hanging = { topic: name, partition: 0, startOffset: '0' };
   return [
