@@ -80,7 +80,7 @@ describe('the equivalent command does the same as the button', () => {
     for (const step of action.prepare ?? [])
       await (typeof step === 'string' ? site.output(step, { input: 'a\nb\nc\n' }) : step(site));
     assert.doesNotMatch(await observe(), action.expected);
-    await apply(action);
+    await apply({ ...action, ...(await action.select?.(site)) });
     return eventually(async () => {
       const outcome = await observe();
       assert.match(outcome, action.expected);

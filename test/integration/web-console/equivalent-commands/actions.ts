@@ -17,6 +17,8 @@ export interface Action {
   /** What the user gives the command on standard input. */
   readonly typed?: string;
   readonly prepare?: readonly Step[];
+  /** For an action on a row of a list, whose body and command are known only after `prepare`. */
+  readonly select?: (site: Site) => Promise<Pick<Action, 'body' | 'command'>>;
   readonly observe: Observe;
   /** Matches the observation after the action, but not before it. */
   readonly expected: RegExp;
@@ -248,7 +250,7 @@ function queues(name: string, commands: EquivalentCommands): Action[] {
   ];
 }
 
-/** A dead job at 0-0, whose ID a delayed job at 1-0 has taken. */
+/** A dead job whose ID a delayed job has taken. */
 function jobs(name: string, commands: EquivalentCommands): Action[] {
   const target = { topic: name, group: `${name}-workers` };
   const post = (path: string) => `POST /queues/${target.group}/${path}?topic=${name}`;
@@ -265,10 +267,10 @@ function jobs(name: string, commands: EquivalentCommands): Action[] {
     await working;
   };
   const prepare = [
-    `queues create ${name} --group ${target.group} --keep-ids 0s -p 2`,
-    `queues add ${name} "old" --id inv-7 --key a`,
+    `queues create ${name} --group ${target.group} --keep-ids 0s`,
+    `queues add ${name} "old" --id inv-7`,
     die,
-    `queues add ${name} "new" --id inv-7 --key d --delay 1d`,
+    `queues add ${name} "new" --id inv-7 --delay 1d`,
   ];
   const observe: Observe = async (site) => {
     const pages = await Promise.all(
@@ -276,12 +278,19 @@ function jobs(name: string, commands: EquivalentCommands): Action[] {
     );
     return pages.flatMap((page) => JSON.parse(page).jobs.map(({ state, value }) => `${value} ${state}`)).join();
   };
-  const change = (verb: 'retry' | 'cancel', position: string, expected: RegExp, ...more: Step[]): Action => {
-    const body = { ids: ['inv-7'], positions: [position] };
+  const change = (verb: 'retry' | 'cancel', state: string, expected: RegExp, ...more: Step[]): Action => {
+    const at = (position: string) => {
+      const body = { ids: ['inv-7'], positions: [position] };
+      return { body, command: commands.changeJobs(target, verb, body) };
+    };
+    const select = async (site: Site) => {
+      const [{ partition, offset }] = JSON.parse(await site.output(`${list(state)} --json`)).jobs;
+      return at(`${partition}-${offset}`);
+    };
     return {
       request: post(verb),
-      body,
-      command: commands.changeJobs(target, verb, body),
+      ...at(state.toUpperCase()),
+      select,
       prepare: [...prepare, ...more],
       observe,
       expected,
@@ -289,9 +298,9 @@ function jobs(name: string, commands: EquivalentCommands): Action[] {
   };
   const restarted = /^"old" waiting,"new" delayed$/;
   return [
-    change('retry', '0-0', restarted),
-    change('retry', '1-0', /^"new" waiting$/),
-    change('cancel', '1-0', /^"old" waiting,"new" cancelled$/, `queues redrive ${target.group}`),
+    change('retry', 'dead', restarted),
+    change('retry', 'delayed', /^"new" waiting$/),
+    change('cancel', 'delayed', /^"old" waiting,"new" cancelled$/, `queues redrive ${target.group}`),
     ...[{}, { records: [{ partition: 0, offset: '0' }] }, { topic: `dlq.${target.group}` }].map((body) => {
       return {
         request: `POST /queues/${target.group}/redrive`,
