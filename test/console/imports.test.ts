@@ -17,7 +17,10 @@ describe('the import dialog', { skip: skipReason }, () => {
   let served: ServedConsole;
   let page: ConsolePage;
   before(async () => {
-    served = await serveConsole({ sheet: 1, canceled: 1, left: 1, interrupted: 1, wrong: 1 }, {});
+    served = await serveConsole(
+      { sheet: 1, excel: 1, marked: 1, unnamed: 1, canceled: 1, left: 1, interrupted: 1, wrong: 1 },
+      {},
+    );
     page = await ConsolePage.open();
   });
   afterEach(() => page.checkFaults());
@@ -26,7 +29,7 @@ describe('the import dialog', { skip: skipReason }, () => {
     await served[Symbol.asyncDispose]();
   });
 
-  const choose = async (name: string, content: string): Promise<void> => {
+  const choose = async (name: string, content: string | Buffer): Promise<void> => {
     await page.otherAction('Import records');
     await page.field('File').setInputFiles({ name, mimeType: 'text/plain', buffer: Buffer.from(content) });
   };
@@ -59,6 +62,42 @@ describe('the import dialog', { skip: skipReason }, () => {
     await page.page.getByText(/1 record imported .*with the fields key, value/).waitFor();
     const records = (await served.broker.records('sheet')).map(({ key, value }) => [key, value]);
     assert.deepEqual(records, [['00042', '{"key":"00042","value":"\'a"}']]);
+  });
+
+  it('checks the encoding of the whole file before it sends anything, and converts the chosen one', async () => {
+    await page.open(served, '/topics/excel');
+    const rows = `${lineOf(0)}\r\n`.repeat(2999);
+    await choose('cities.csv', Buffer.from(`city\r\n${rows}K\xf6ln \x80\r\n`, 'latin1'));
+    await page.button('Import').click();
+    assert.match(await alert(), /not UTF-8. No records were sent.*Set Encoding/s);
+    assert.deepEqual(await valuesOf('excel'), []);
+    await page.field('Encoding').selectOption('windows-1252');
+    assert.match(await page.apply('Import'), /--encoding windows-1252/);
+    const values = await valuesOf('excel');
+    assert.deepEqual([values.length, values.at(-1)], [3000, '{"city":"Köln €"}']);
+  });
+
+  it('needs no encoding for a byte-order mark, or for the binary values that kcat exports', async () => {
+    await page.open(served, '/topics/marked');
+    await choose('cities.txt', Buffer.from('\ufeffKöln', 'utf16le'));
+    await page.apply('Import');
+    const line = '{"topic":"t","partition":0,"offset":0,"tstype":"create","ts":1,"key":"\xff","payload":"a"}';
+    await choose('kcat.jsonl', Buffer.from(line, 'latin1'));
+    await page.apply('Import');
+    assert.deepEqual(await valuesOf('marked'), ['Köln', 'a']);
+  });
+
+  it('asks for the column names of a file without a header, and names an index itself', async () => {
+    await page.open(served, '/topics/unnamed');
+    await choose('sales.csv', '2026-01-08|lamp\n');
+    await page.button('Import').click();
+    assert.match(await alert(), /line 1: .*begins with the date.*set Column names/s);
+    await page.field('Column names').fill('day,item');
+    assert.match(await page.apply('Import'), /--columns '?day,item/);
+    await choose('frame.csv', ',city\n0,Oslo\n');
+    await page.apply('Import');
+    await page.page.getByText(/with the fields index, city/).waitFor();
+    assert.deepEqual(await valuesOf('unnamed'), ['{"day":"2026-01-08","item":"lamp"}', '{"index":"0","city":"Oslo"}']);
   });
 
   it('stops on Cancel, and reports exactly what was written', async () => {

@@ -97,6 +97,92 @@ for (const [name, text] of Object.entries(SCHEMAS)) {
   });
 }
 
+const TIMED_SCHEMAS = {
+  'event.avsc': JSON.stringify({
+    type: 'record',
+    name: 'Event',
+    fields: [
+      { name: 'at', type: ['null', { type: 'long', logicalType: 'timestamp-millis' }] },
+      { name: 'paid', type: 'boolean' },
+      { name: 'note', type: 'string' },
+    ],
+  }),
+  'event.proto': `syntax = "proto3"; import "google/protobuf/timestamp.proto";
+    message Event { google.protobuf.Timestamp at = 1; optional bool paid = 2; string note = 3; }`,
+  'event.json': JSON.stringify({
+    $defs: { time: { type: 'string', format: 'date-time' } },
+    properties: { at: { $ref: '#/$defs/time' }, paid: { type: 'boolean' }, note: { type: 'string' } },
+  }),
+};
+
+for (const [name, text] of Object.entries(TIMED_SCHEMAS)) {
+  it(`reads PostgreSQL's booleans and times with ${name}, and rejects Unix seconds`, async () => {
+    const schema = ['--schema-file', file(name, text)];
+    const input =
+      'at,paid,note\n2026-01-08 09:00:00+01,t,2026-01-08 09:00:00+01\n2026-01-08 09:00:00.5-05:30,f,1767866400\n';
+    await sluice.output(['produce', name, '-f', 'csv', ...schema], { input });
+    const records = (await read(name, ...schema))
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    assert.deepEqual(
+      records.map(({ at, paid, note }) => [new Date(at).toISOString(), paid, note]),
+      [
+        ['2026-01-08T08:00:00.000Z', true, '2026-01-08 09:00:00+01'],
+        ['2026-01-08T14:30:00.500Z', false, '1767866400'],
+      ],
+    );
+    const why = /seconds.csv:4: column "at": 1767866400 seems to be a Unix time in seconds.*2026-01-08T10:00:00/s;
+    await assertRejected([file('seconds.csv', `${input}1767866400,t,\n`), '-f', 'csv', ...schema], why);
+  });
+}
+
+it("rejects a spreadsheet's day number in a date field, and keeps other numbers", async () => {
+  const fields = [
+    { name: 'day', type: { type: 'int', logicalType: 'date' } },
+    { name: 'at', type: { type: 'long', logicalType: 'timestamp-millis' } },
+  ];
+  const schema = ['--schema-file', file('day.avsc', JSON.stringify({ type: 'record', name: 'Day', fields }))];
+  for (const [row, why] of [
+    ['36526,0', /line 2: column "day": 36526 .* day number for 2000-01-01/],
+    ['73050,0', /day number for 2099-12-31/],
+    ['20461,1000000000', /seconds/],
+    ['20461,10000000000', /seconds/],
+  ] as const) {
+    await assertRejected(['-f', 'csv', ...schema], why, `day,at\n${row}\n`);
+  }
+  await sluice.output(['produce', 'days', '-f', 'csv', ...schema], {
+    input: 'day,at\n36525,999999999\n73051,10000000001\n',
+  });
+  assert.equal(
+    await read('days', ...schema),
+    '{"day":"2070-01-01","at":"1970-01-12T13:46:39.999Z"}\n{"day":"2170-01-03","at":"1970-04-26T17:46:40.001Z"}\n',
+  );
+});
+
+it('sends every row of a file without a header, once it has the names', async () => {
+  const args = [file('sales.csv', '2026-01-08|lamp\n2026-01-09|desk\n'), '-f', 'csv'];
+  await assertRejected(args, /sales.csv:1: .*begins with the date.*--columns/s);
+  await sluice.output(['produce', 'sales', ...args, '--columns', 'day,item']);
+  assert.equal(await read('sales'), '{"day":"2026-01-08","item":"lamp"}\n{"day":"2026-01-09","item":"desk"}\n');
+});
+
+it('names every line that exceeds max.message.bytes', async () => {
+  await sluice.output(['topics', 'create', 'small', '--partitions', '2', '--config', 'max.message.bytes=1000']);
+  const rows = Array.from({ length: 60 }, (_, at) => `${at},${at === 35 || at === 50 ? 'x'.repeat(2000) : 'a'}\n`);
+  const path = file('notes.csv', `id,text\n${rows.join('')}`);
+  for (const [options, why] of [
+    [['-f', 'csv'], /notes.csv:37, notes.csv:52: .*58 records sent and 2 failed/],
+    [['-f', 'csv', '--report'], /notes.csv:37, notes.csv:52: /],
+    [['-f', 'value'], /notes.csv:37, notes.csv:52: .*59 records sent/],
+    [['-f', 'csv', '--transactional-id', 'notes'], /notes.csv:(37|52).*aborted/],
+  ] as const) {
+    const { code, stderr } = await sluice.run(['produce', 'small', path, ...options]);
+    assert.notEqual(code, 0);
+    assert.match(stderr, why);
+  }
+});
+
 it('converts the key column to the type of the key schema', async () => {
   for (const [type, hex] of [
     ['int', '54'],

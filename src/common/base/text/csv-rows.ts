@@ -5,6 +5,8 @@ import { loadPackage } from '../process/load-package.ts';
 
 /** Spreadsheets choose the separator based on the system locale. On a tie, the one that is rarest in text wins. */
 const SEPARATORS = ['\t', ';', ','];
+/** Text often contains it, so it separates only a header that has none of the others. */
+const PIPE = '|';
 /** A first line that tells Excel the separator. */
 const SEPARATOR_LINE = /^"?sep=([^"]?)"?[,;\t]*$/i;
 /** A shorter line costs little memory, whatever it contains. */
@@ -29,6 +31,7 @@ export class CsvRows {
   /** Undefined if the first row has only one cell. */
   separator: string | undefined;
   readonly #limits: RowLimits;
+  readonly #columnCount: number | undefined;
   #parser: Papa.Parser | undefined;
   /** The cells so far of a row whose last cell continues on the next line. */
   #open: string[] | undefined;
@@ -37,9 +40,10 @@ export class CsvRows {
   #characters = 0;
   #items = 0;
 
-  /** Limits are needed unless the whole text is in memory anyway. */
-  constructor(limits: RowLimits = { maxRowBytes: Infinity, maxItems: Infinity }) {
+  /** Limits are needed unless the whole text is in memory anyway. `columnCount` is for a file without a header. */
+  constructor(limits: RowLimits = { maxRowBytes: Infinity, maxItems: Infinity }, columnCount?: number) {
     this.#limits = limits;
+    this.#columnCount = columnCount;
   }
 
   /** Whether the next line continues a quoted cell. */
@@ -79,10 +83,10 @@ export class CsvRows {
 
   /** Returns undefined for a line before the first row. */
   #begin(text: string): Papa.Parser | undefined {
-    if (/^[\s,;]*$/.test(text)) return undefined;
+    if (/^[\s,;|]*$/.test(text)) return undefined;
     const named = SEPARATOR_LINE.exec(text);
     if (named?.[1] === '') return undefined;
-    this.separator = named?.[1] ?? separatorOf(text);
+    this.separator = named?.[1] ?? separatorOfData(text, this.#columnCount) ?? separatorOf(text);
     const { Parser } = loadPackage('papaparse') as typeof Papa;
     this.#parser = new Parser({ delimiter: this.separator ?? ',', newline: '\n' });
     return named === null ? this.#parser : undefined;
@@ -100,10 +104,23 @@ export class CsvRows {
 
 /** The most frequent separator outside of quotes. */
 function separatorOf(row: string): string | undefined {
-  const bare = row.slice(0, LONG_LINE_CHARACTERS).replace(/(?<=^|[,;\t])(?:"[^"]*")+/g, '');
+  const start = row.slice(0, LONG_LINE_CHARACTERS);
+  const betweenPipes = start.replace(/(?<=^|\|)(?:"[^"]*")+/g, '');
+  if (!/[,;\t]/.test(betweenPipes)) return betweenPipes.includes(PIPE) ? PIPE : undefined;
+  const bare = start.replace(/(?<=^|[,;\t])(?:"[^"]*")+/g, '');
   const counts = SEPARATORS.map((separator) => bare.split(separator).length - 1);
   const most = Math.max(...counts);
   return most === 0 ? undefined : SEPARATORS[counts.indexOf(most)];
+}
+
+/** The separator that gives the right number of cells. In data, the most frequent one may be a decimal comma. */
+function separatorOfData(row: string, columnCount = 1): string | undefined {
+  if (columnCount === 1) return undefined;
+  const bare = row.slice(0, LONG_LINE_CHARACTERS).replace(/(?<=^|[,;\t|])(?:"[^"]*")+/g, '');
+  const fitting = [...SEPARATORS, PIPE].filter((separator) => bare.split(separator).length === columnCount);
+  if (fitting.length <= 1) return fitting[0];
+  const message = `the separator could be ${fitting.map((each) => JSON.stringify(each)).join(' or ')}`;
+  throw new SluiceError('BAD_INPUT', message, { remedy: 'Add a header, or a first line such as sep=; to the file.' });
 }
 
 /** Each separator can become a cell, and each quote that is not doubled an error object. */

@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { InputRecord } from '../../inspect/record-text/input-record.ts';
+import { parseJsonRecord } from '../../inspect/record-text/json-record.ts';
 import { createRecordParser, type InputOptions } from './record-parser.ts';
 
 function read(options: InputOptions, piece: string | Buffer): Record<string, unknown> {
   return textOf(createRecordParser(options).parse(Buffer.from(piece)));
 }
+
+const readJson = (line: string | Buffer) => textOf(parseJsonRecord(Buffer.from(line)));
 
 function textOf({ key, value, ...rest }: InputRecord): Record<string, unknown> {
   return { ...(key === undefined ? {} : { key: key?.toString() ?? null }), value: value?.toString() ?? null, ...rest };
@@ -45,7 +48,7 @@ describe('RecordParser', () => {
       value: null,
       headers: [{ key: 'h', value: 'x' }],
     };
-    const record = createRecordParser({ format: 'json' }).parse(Buffer.from(JSON.stringify(line)));
+    const record = parseJsonRecord(Buffer.from(JSON.stringify(line)));
     assert.deepEqual(record, {
       topic: 'orders',
       partition: 1,
@@ -54,12 +57,12 @@ describe('RecordParser', () => {
       value: null,
       headers: [{ key: 'h', value: Buffer.from('x') }],
     });
-    assert.deepEqual(read({ format: 'json' }, '{"value":{"a":[1]}}'), { key: null, value: '{"a":[1]}' });
+    assert.deepEqual(readJson('{"value":{"a":[1]}}'), { key: null, value: '{"a":[1]}' });
   });
 
   it('parses the output of kcat -J, which has raw bytes in its strings', () => {
     const line = (rest: string) => `{"topic":"t","partition":1,"offset":9,"tstype":"create","ts":5,"broker":1,${rest}}`;
-    const { parse } = createRecordParser({ format: 'json' });
+    const parse = parseJsonRecord;
     const position = { topic: 't', partition: 1, timestamp: 5 };
     assert.deepEqual(parse(Buffer.from(line('"headers":["h","서울","h",null],"key":"k","payload":null'))), {
       ...position,
@@ -84,13 +87,13 @@ describe('RecordParser', () => {
       '[1e400 ]',
       'true',
     ]) {
-      assert.equal(read({ format: 'json' }, `{"value":${value},"key":${value}}`)['value'], value);
-      assert.equal(read({ format: 'json' }, `{"value":"x","key" : ${value} }`)['key'], value);
+      assert.equal(readJson(`{"value":${value},"key":${value}}`)['value'], value);
+      assert.equal(readJson(`{"value":"x","key" : ${value} }`)['key'], value);
     }
   });
 
   it('accepts headers as an object, and times and numbers as strings', () => {
-    const { headers, timestamp, partition } = createRecordParser({ format: 'json' }).parse(
+    const { headers, timestamp, partition } = parseJsonRecord(
       Buffer.from(
         '{"value":"x","headers":{"b":"1","a":null,"b":2.50},"timestamp":"2026-05-01T12:00:00+02:00","partition":"3"}',
       ),
@@ -102,10 +105,7 @@ describe('RecordParser', () => {
       ['b', '2.50'],
     ]);
     assert.deepEqual([timestamp, partition], [Date.UTC(2026, 4, 1, 10), 3]);
-    assert.equal(
-      'timestamp' in createRecordParser({ format: 'json' }).parse(Buffer.from('{"value":"x","timestamp":-1}')),
-      false,
-    );
+    assert.equal('timestamp' in parseJsonRecord(Buffer.from('{"value":"x","timestamp":-1}')), false);
     const times = read({ format: '%T %v' }, '2026-05-01T12:00:00Z x');
     assert.equal(times['timestamp'], Date.UTC(2026, 4, 1, 12));
   });
@@ -123,19 +123,19 @@ describe('RecordParser', () => {
       ['{"value":{"base64":"Gr\u00fc"}}', /"Grü" is not base64/],
       ['{"value":"\\ud800"}', /half of a surrogate pair/],
     ] as const) {
-      assert.throws(() => read({ format: 'json' }, line), { code: 'BAD_INPUT', message: why }, line);
+      assert.throws(() => readJson(line), { code: 'BAD_INPUT', message: why }, line);
     }
     const latin = Buffer.from('{"value":"Grüße"}', 'latin1');
-    assert.throws(() => read({ format: 'json' }, latin), {
+    assert.throws(() => readJson(latin), {
       code: 'BAD_ENCODING',
       message: /not UTF-8: {"value":"Grüße"}/,
     });
-    assert.equal(read({ format: 'json' }, '{"value":"\ufffd"}')['value'], '\ufffd');
+    assert.equal(readJson('{"value":"\ufffd"}')['value'], '\ufffd');
   });
 
   it('rejects lines that are not JSON records', () => {
     for (const bad of ['', '[]', '{}', '"x"', '{"value":1', '{"value":"x","headers":[{}]}']) {
-      assert.throws(() => read({ format: 'json' }, bad), { code: 'BAD_INPUT' }, bad);
+      assert.throws(() => readJson(bad), { code: 'BAD_INPUT' }, bad);
     }
   });
 

@@ -1,9 +1,8 @@
-/** Parses the input of `produce`: a delimiter separates the records, and each is a value, a key and a value, JSON, or a template. */
+/** Parses the input of `produce`: a delimiter separates the records, and each is a value, a key and a value, or a template. */
 import { SluiceError } from '../../../common/base/errors.ts';
 import { decoderOf } from '../../../server/system/files/text-decoding.ts';
 import { shownText } from '../../../server/system/files/text-source.ts';
 import type { InputRecord } from '../../inspect/record-text/input-record.ts';
-import { parseJsonRecord } from '../../inspect/record-text/json-record.ts';
 import { unescaped } from '../output/record-format.ts';
 import { invalidArgument } from './arguments.ts';
 import { parseTemplate } from './record-template.ts';
@@ -48,9 +47,8 @@ export function createRecordParser(options: InputOptions): RecordParser {
     throw new SluiceError('INVALID_ARGUMENT', 'specify either --format or --key-separator');
   if (format === 'csv' && delimiter !== undefined)
     throw invalidArgument('--delimiter', delimiter, 'the first row of a CSV file determines its separator');
-  // The CSV reader parses its rows itself.
-  if (format === 'value' || format === 'csv') return { ...ending, parse: parseValue, namesTopics: false };
-  if (format === 'json') return { ...ending, parse: (line) => parseJsonRecord(line), namesTopics: false };
+  // `readInput` parses CSV and JSON itself.
+  if (['value', 'csv', 'json'].includes(format)) return { ...ending, parse: parseValue, namesTopics: false };
   if (format === 'key-value')
     throw invalidArgument('--format', format, "to read such lines, use --key-separator '\\t'");
   const template = parseTemplate(format, end);

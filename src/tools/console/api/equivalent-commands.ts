@@ -41,6 +41,8 @@ interface ImportedFile {
   readonly format: 'lines' | 'jsonl' | 'csv';
   readonly keepsPartitions: boolean;
   readonly rows?: 'records' | 'objects';
+  readonly encoding?: string | undefined;
+  readonly columns?: string | undefined;
   readonly keyColumn?: string;
 }
 
@@ -96,13 +98,18 @@ export class EquivalentCommands {
   }
 
   /** Browsers only expose the file's name, not its directory. */
-  importRecords(topic: string, { file, format, keepsPartitions, rows, keyColumn }: ImportedFile): string {
+  importRecords(
+    topic: string,
+    { file, format, encoding, keepsPartitions, columns, rows, keyColumn }: ImportedFile,
+  ): string {
     const name = { lines: /\.csv$/i.test(file) ? 'value' : undefined, jsonl: 'json', csv: 'csv' }[format];
     return this.#command(
       'produce',
       [topic, file],
       [
         ...optionIfSet('--format', name),
+        ...optionIfSet('--encoding', encoding),
+        ...optionIfSet('--columns', columns),
         ...optionIfSet('--rows', rows),
         ...optionIfSet('--key-column', keyColumn),
         ...(keepsPartitions && format !== 'lines' ? ['--keep-partitions'] : []),

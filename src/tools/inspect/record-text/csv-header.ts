@@ -8,6 +8,10 @@ import { bytesFromBase64, headersFromJson } from './json-record.ts';
 
 export const ROW_KINDS = ['records', 'objects'] as const;
 export type RowKind = (typeof ROW_KINDS)[number];
+/** As `columns`, confirms that the first row is the header. */
+const FIRST_ROW = 'first-row';
+/** The name for an unnamed first column, in which pandas and R number the rows. */
+export const INDEX = 'index';
 
 /** Returns JSON, or undefined to omit the field. Throws BAD_INPUT. */
 export type CellConverter = (cell: string) => string | undefined;
@@ -21,6 +25,8 @@ export interface CellTypes {
 export interface CsvOptions {
   /** Default: the header decides. */
   readonly rows?: RowKind | undefined;
+  /** The names for a file without a header, separated by commas, or `first-row`. */
+  readonly columns?: string | undefined;
   readonly keyColumn?: string | undefined;
   readonly types?: CellTypes | undefined;
   readonly terms: InputTerms;
@@ -31,6 +37,8 @@ export interface CsvHeader {
   readonly names: readonly string[];
   /** By position, with an empty string for a column without a name. */
   readonly columns: readonly string[];
+  /** Whether the first column has no name, and its values become the field `index`. */
+  readonly allowsIndex: boolean;
   /** A shorter row is probably a fragment of a broken row. */
   readonly minCells: number;
   /** Throws BAD_INPUT. */
@@ -42,9 +50,16 @@ const RECORD_COLUMNS = ['partition', 'offset', 'timestamp', 'key', 'value', 'hea
 /** As in Excel and LibreOffice. */
 const MAX_COLUMNS = 16_384;
 const NUMBER = /^[+-]?[.,]?\d[\d.,]*(?:e[+-]?\d+)?$/i;
+const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
+const ISO_DAY = /^\d{4}-\d\d-\d\d/;
 /** What an export writes. */
 const ISO_TIME = /^2\d{3}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
 const BASE64 = 'base64:';
+
+/** The names that replace a missing header, if the options give any. */
+export function givenColumns({ columns }: Pick<CsvOptions, 'columns'>): string[] | undefined {
+  return columns === undefined || columns === FIRST_ROW ? undefined : columns.split(',');
+}
 
 /** Throws BAD_INPUT. */
 export function readHeader(cells: readonly string[], options: CsvOptions): CsvHeader {
@@ -52,10 +67,7 @@ export function readHeader(cells: readonly string[], options: CsvOptions): CsvHe
     throw badInput(`the first row has more than ${MAX_COLUMNS} columns`, 'Check that the file is CSV.');
   const columns = cells.map((name) => name.trim());
   const names = columns.filter((name) => name !== '');
-  if (NUMBER.test(names[0] ?? '')) {
-    const message = `the first row must be a header, but it begins with the number ${clipText(names[0]!)}`;
-    throw badInput(message, 'Add a row that names the columns.');
-  }
+  if (options.columns === undefined) checkIsHeader(columns[0] ?? '', names[0] ?? '', options.terms);
   const kind = options.rows ?? kindOf(names, options.terms);
   const compared = kind === 'records' ? columns.map((name) => name.toLowerCase()) : columns;
   const seen = new Set<string>();
@@ -64,8 +76,20 @@ export function readHeader(cells: readonly string[], options: CsvOptions): CsvHe
     throw badInput(`the column "${clipText(repeated)}" occurs twice`, 'Rename or remove one of the two.');
   // Some applications omit the empty cells at the end of an export's row.
   const last = kind === 'records' ? compared.indexOf('value') : columns.findLastIndex((name) => name !== '');
-  const toRecord = (kind === 'records' ? recordReader : objectReader)(compared, options);
-  return { kind, names, columns, minCells: last + 1, toRecord };
+  const allowsIndex = kind === 'objects' && columns[0] === '' && names.length > 0 && !names.includes(INDEX);
+  const toRecord = kind === 'records' ? recordReader(compared, options) : objectReader(columns, allowsIndex, options);
+  return { kind, names, columns, allowsIndex, minCells: last + 1, toRecord };
+}
+
+/** Only the very first cell counts for a date, because a table may well have one column per day. */
+function checkIsHeader(firstCell: string, firstName: string, terms: InputTerms): void {
+  const isDate = ISO_DAY.test(firstCell) && parseDate(firstCell) !== undefined;
+  const what = NUMBER.test(firstName) ? 'number' : isDate ? 'date' : UUID.test(firstCell) ? 'UUID' : undefined;
+  if (what === undefined) return;
+  throw badInput(
+    `the first row must be a header, but it begins with the ${what} ${clipText(firstName)}`,
+    `If the file has no header, set ${terms.columns} to the names, as in id,name,price. If this row is the header, set it to ${FIRST_ROW}.`,
+  );
 }
 
 function kindOf(names: readonly string[], terms: InputTerms): RowKind {
@@ -78,7 +102,12 @@ function kindOf(names: readonly string[], terms: InputTerms): RowKind {
   );
 }
 
-function objectReader(columns: readonly string[], { keyColumn, types, terms }: CsvOptions): CsvHeader['toRecord'] {
+function objectReader(
+  named: readonly string[],
+  allowsIndex: boolean,
+  { keyColumn, types, terms }: CsvOptions,
+): CsvHeader['toRecord'] {
+  const columns = allowsIndex ? named.with(0, INDEX) : named;
   const keyAt = keyColumn === undefined ? -1 : columns.indexOf(keyColumn);
   if (keyColumn !== undefined && (keyAt === -1 || keyColumn === '')) {
     const remedy = `Set ${terms.keyColumn} to one of ${clipText(columns.filter(Boolean).join(', '))}.`;
@@ -92,6 +121,8 @@ function objectReader(columns: readonly string[], { keyColumn, types, terms }: C
     // An object would reorder the names that are numbers.
     let members = '';
     for (const { at, label, toJson } of fields) {
+      // A table that begins in a spreadsheet's second column has no index.
+      if (at === 0 && allowsIndex && cells[0]!.trim() === '') continue;
       const json = toJson(cells[at]!);
       if (json !== undefined) members += members === '' ? label + json : `,${label}${json}`;
     }

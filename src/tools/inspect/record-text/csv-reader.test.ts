@@ -77,7 +77,14 @@ test('a malformed file is rejected with the line', async () => {
     ['\n4711,lamp\n', /^2: the first row must be a header, but it begins with the number 4711/],
     ['id,name,id\n', /^1: the column "id" occurs twice/],
     ['value,Value\n', /^1: the column "value" occurs twice/, { rows: 'records' }],
-    [',name\n0,a', /^2: column 1 has data, but no name/],
+    ['2026-01-08,lamp\n', /^1: .* begins with the date 2026-01-08.*--columns.*first-row/],
+    ['"2026-01-08 09:00:00+01"|lamp\n', /^1: .* begins with the date/],
+    ['0A5C1F3E-7b2d-4c8a-9e61-000000000001\n', /^1: .* begins with the UUID/],
+    ['1,a,b\n', /^1: column 3 has data, but no name in --columns/, { columns: 'id,name' }],
+    ['1|a, b\n', /^1: the separator could be "," or "\|"/, { columns: 'id,name' }],
+    [',index\n0,a', /^2: column 1 has data, .*"index" is taken.*index=False/],
+    [',partition,offset,timestamp,key,value,headers\n0,0,0,,k,v,', /^2: this export has gained .*pandas/],
+    [',,name\n0,1,a', /^2: column 2 has data, but no name/],
     ['id,name\n1,a,b', /^2: column 3 has data/],
     ['id,name\n1', /^2: the row ends before the column "name"/],
     ['key,value\na;b', /^2: the row ends before the column "value"/, { rows: 'records' }],
@@ -95,6 +102,49 @@ test('a malformed file is rejected with the line', async () => {
   assert.match(String((await read('id,name\n1,"a\nb"\n\n2'))[1]), /^5: /);
 });
 
+test('a header may have dates in later columns, and any other header can be confirmed', async () => {
+  assert.deepEqual(await read('city,2026-01-08\nOslo,1'), [[null, '{"city":"Oslo","2026-01-08":"1"}']]);
+  assert.deepEqual(await read(',2026-01-08\nOslo,1'), [[null, '{"index":"Oslo","2026-01-08":"1"}']]);
+  for (const columns of ['first-row', '2026-01-08, 7'])
+    assert.deepEqual(await read('2026-01-08,7\na,b', { columns }), [[null, '{"2026-01-08":"a","7":"b"}']]);
+});
+
+test('an unnamed first column is the index, if it has values', async () => {
+  for (const [text, names, record] of [
+    [',city\n0,Oslo', 'index,city', ['0', '{"index":"0","city":"Oslo"}']],
+    ['"","city"\n"1","Oslo"', 'index,city', ['1', '{"index":"1","city":"Oslo"}']],
+    [',city\n,Oslo', 'city', [null, '{"city":"Oslo"}']],
+  ] as const) {
+    const announced: string[] = [];
+    const results = await read(text, { keyColumn: 'index', onHeader: (header) => announced.push(header.names.join()) });
+    assert.deepEqual([announced, results], [[names], [record]]);
+  }
+});
+
+test('a pipe separates only a header without another separator', async () => {
+  assert.deepEqual(await read('id|"a,b"\n1|x, y'), [[null, '{"id":"1","a,b":"x, y"}']]);
+  assert.deepEqual(await read('a|b|c,d\n1|2,3'), [[null, '{"a|b|c":"1|2","d":"3"}']]);
+  assert.deepEqual(await read('"a|b"\n1|2'), [[null, '{"a|b":"1|2"}']]);
+});
+
+test('a table keeps every row and cell, with any separator, with or without a header or an index', async () => {
+  const cell = fc.string({ unit: fc.constantFrom('"', ',', ';', '|', '\t', '1', 'ü'), minLength: 1 });
+  const table = fc.array(fc.tuple(cell, cell), { minLength: 1 });
+  const start = fc.constantFrom(['a', 'b'], ['', 'b'], undefined);
+  await fc.assert(
+    fc.property(table, fc.constantFrom(',', ';', '\t', '|'), start, async (rows, separator, header) => {
+      const lines = rows.map((row) => row.map((text) => `"${text.replaceAll('"', '""')}"`).join(separator));
+      const text = [...(header ? [header.join(separator)] : []), ...lines].join('\n');
+      const expected = rows.map(([a, b]) => [null, JSON.stringify({ [header?.[0] === '' ? 'index' : 'a']: a, b })]);
+      assert.deepEqual(await read(text, header ? {} : { columns: 'a,b' }), expected);
+    }),
+  );
+});
+
+test('the column count decides the separator of a file without a header', async () => {
+  assert.deepEqual(await read('1,5;2,5', { columns: 'a,b' }), [[null, '{"a":"1,5","b":"2,5"}']]);
+});
+
 test('any cells survive as strings', async () => {
   const cell = fc.string({ unit: fc.constantFrom('"', ',', ';', '\r', '\n', '\\', '\ufeff', 'ü', ' '), minLength: 1 });
   await fc.assert(
@@ -107,7 +157,7 @@ test('any cells survive as strings', async () => {
 });
 
 test('any text either parses or fails with BAD_INPUT', async () => {
-  const text = fc.string({ unit: fc.constantFrom('"', ',', ';', '\n', '\r', 'a', '1', ' ', "'", 'base64:') });
-  const header = fc.constantFrom('', 'a,b\n', 'partition,offset,timestamp,key,value,headers\n');
+  const text = fc.string({ unit: fc.constantFrom('"', ',', ';', '|', '\n', '\r', 'a', '1', ' ', "'", 'base64:') });
+  const header = fc.constantFrom('', 'a,b\n', ',b\n', 'a|b\n', 'partition,offset,timestamp,key,value,headers\n');
   await fc.assert(fc.property(header, text, async (start, rest) => void (await read(start + rest))));
 });

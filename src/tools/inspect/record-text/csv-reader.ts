@@ -1,20 +1,21 @@
-/** Reads a CSV file for `sluice produce` and the console's import. */
-import { isUtf8 } from 'node:buffer';
+/** Reads the rows of a CSV file, and checks them against its header. */
 import { clipText } from '../../../common/base/text/clip-text.ts';
 import { CsvRows } from '../../../common/base/text/csv-rows.ts';
-import { notText } from '../../../server/system/files/text-decoding.ts';
-import { badEncoding, textLines } from '../../../server/system/files/text-source.ts';
-import { type CsvHeader, type CsvOptions, readHeader } from './csv-header.ts';
+import { type CsvHeader, type CsvOptions, givenColumns, INDEX, readHeader } from './csv-header.ts';
 import { inputLimits } from './input-limits.ts';
-import { badInput, failedRow, type InputRow, isLineTooLong } from './input-record.ts';
+import { checkText, numberedLines } from './input-lines.ts';
+import { badInput, failedRow, type InputRow } from './input-record.ts';
 
 export interface CsvReadOptions extends CsvOptions {
   readonly encoding?: string | undefined;
-  readonly onHeader?: (header: CsvHeader) => void;
+  /** Called before the first row is returned, because that row shows whether the file has an index. */
+  readonly onHeader?: (header: Pick<CsvHeader, 'kind' | 'names'>) => void;
 }
 
 const SHAPE_REMEDY =
   'The first row must name all columns, so delete any title above the header. Use one separator in all rows, and put cells with separators or line breaks in double quotes.';
+
+const WITHOUT_INDEX = 'write the file with index=False in pandas, or row.names=FALSE in R';
 
 /** Rows of a larger batch outlive the young generation, which doubles the time and the memory. */
 const MAX_BATCH_ROWS = 256;
@@ -29,16 +30,18 @@ export async function* readCsv(
   let isParsing = false;
   try {
     const lineOptions = { encoding, keepsCarriageReturns: true, maxLineBytes: inputLimits().maxRowBytes };
-    for await (const lines of textLines(chunks, lineOptions)) {
+    for await (const { firstLine, lines, tooLong } of numberedLines(chunks, lineOptions)) {
       isParsing = true;
-      for (const line of lines) if (parser.add(line) >= MAX_BATCH_ROWS) yield parser.take();
+      if (tooLong !== undefined) throw tooLong;
+      for (let at = 0; at < lines.length; at++)
+        if (parser.add(lines[at]!, firstLine + at) >= MAX_BATCH_ROWS) yield parser.take();
       yield parser.take();
       isParsing = false;
     }
     isParsing = true;
     parser.end();
   } catch (error) {
-    if (!isParsing && !isLineTooLong(error)) throw error;
+    if (!isParsing) throw error;
     parser.fail(error);
     yield parser.take();
   }
@@ -47,10 +50,11 @@ export async function* readCsv(
 /** Collects the rows of a file, line by line. */
 class CsvParser {
   readonly #options: CsvReadOptions;
-  readonly #csv = new CsvRows(inputLimits());
+  readonly #csv: CsvRows;
   #header: CsvHeader | undefined;
-  #headerLine = 0;
-  #lines = 0;
+  /** Where the names come from, for error messages. */
+  #headerPlace = '';
+  #isAnnounced = false;
   /** The first line of the current row. */
   #rowLine = 1;
   #batch = { rows: [] as InputRow[], bytes: 0 };
@@ -58,39 +62,45 @@ class CsvParser {
 
   constructor(options: CsvReadOptions) {
     this.#options = options;
+    this.#csv = new CsvRows(inputLimits(), givenColumns(options)?.length);
   }
 
   /** Returns the number of collected rows. Throws BAD_INPUT or BAD_ENCODING. */
-  add(line: Buffer): number {
+  add(line: Buffer, number: number): number {
     this.#batch.bytes += line.length + 1;
-    this.#lines++;
-    // The header shows whether the file is text. A record may contain NUL.
-    if (this.#header === undefined && line.includes(0)) throw notText();
     const text = line.toString();
-    if (text.includes('\ufffd') && !isUtf8(line))
-      throw badEncoding('the line is not UTF-8', line, this.#options.terms.encoding);
+    const isFirst = this.#header === undefined;
+    if (isFirst || text.includes('\ufffd')) checkText(line, isFirst, this.#options.terms);
     const cells = this.#csv.add(text);
     if (cells !== undefined) this.#addRow(cells, text);
-    if (!this.#csv.isOpen) this.#rowLine = this.#lines + 1;
+    if (!this.#csv.isOpen) this.#rowLine = number + 1;
     return this.#batch.rows.length;
   }
 
   #addRow(cells: readonly string[], lastLine: string): void {
-    const header = this.#header;
-    if (header === undefined) {
-      this.#header = readHeader(cells, this.#options);
-      this.#headerLine = this.#rowLine;
-      this.#options.onHeader?.(this.#header);
-    } else if (header.kind === 'records' || cells.some((cell) => cell !== '')) {
-      if (header.kind === 'objects' && this.#csv.separator === undefined)
-        checkSingleCell(cells[0]!, lastLine, this.#headerLine);
-      checkCells(cells, header, this.#headerLine);
-      this.#batch.rows.push({ line: this.#rowLine, read: () => header.toRecord(cells) });
+    if (this.#header === undefined) {
+      const given = givenColumns(this.#options);
+      this.#header = readHeader(given ?? cells, this.#options);
+      this.#headerPlace = given ? this.#options.terms.columns : `the header on line ${this.#rowLine}`;
+      if (given === undefined || isHeader(cells, this.#header)) return;
     }
+    const header = this.#header;
+    if (header.kind === 'objects' && cells.every((cell) => cell === '')) return;
+    if (header.kind === 'objects' && this.#csv.separator === undefined)
+      checkSingleCell(cells[0]!, lastLine, this.#headerPlace);
+    checkCells(cells, header, this.#headerPlace);
+    if (!this.#isAnnounced) this.#announce(header, header.allowsIndex && cells[0]!.trim() !== '');
+    this.#batch.rows.push({ line: this.#rowLine, read: () => header.toRecord(cells) });
+  }
+
+  #announce({ kind, names }: CsvHeader, hasIndex: boolean): void {
+    this.#isAnnounced = true;
+    this.#options.onHeader?.({ kind, names: hasIndex ? [INDEX, ...names] : names });
   }
 
   end(): void {
     this.#csv.end();
+    if (!this.#isAnnounced && this.#header !== undefined) this.#announce(this.#header, false);
   }
 
   fail(error: unknown): void {
@@ -108,21 +118,32 @@ class CsvParser {
   }
 }
 
-function checkCells(cells: readonly string[], { names, columns, minCells }: CsvHeader, headerLine: number): void {
+function checkCells(cells: readonly string[], header: CsvHeader, headerPlace: string): void {
+  const { kind, names, columns, allowsIndex, minCells } = header;
   if (cells.length < minCells) {
     throw badInput(`the row ends before the column "${clipText(columns[minCells - 1]!)}"`, SHAPE_REMEDY);
   }
-  const unnamed = cells.findIndex((cell, at) => !columns[at] && cell.trim() !== '');
-  if (unnamed !== -1)
-    throw badInput(`column ${unnamed + 1} has data, but no name in the header on line ${headerLine}`, SHAPE_REMEDY);
-  // The first cell of a file that was appended can begin with a byte-order mark, which `trim` removes.
-  if (names.length > 1 && columns.every((name, at) => cells[at]?.trim() === name))
-    throw badInput('the row repeats the header', 'Delete this row.');
+  const unnamed = cells.findIndex((cell, at) => !columns[at] && cell.trim() !== '' && !(at === 0 && allowsIndex));
+  if (unnamed === 0 && kind === 'records') {
+    const message = 'this export has gained an unnamed first column, such as the index that pandas and R add';
+    throw badInput(message, `Delete that column, or ${WITHOUT_INDEX}.`);
+  }
+  if (unnamed === 0 && names.includes(INDEX)) {
+    const message = `column 1 has data, but no name in ${headerPlace}, and the name "${INDEX}" is taken`;
+    throw badInput(message, `Name that column, or ${WITHOUT_INDEX}.`);
+  }
+  if (unnamed !== -1) throw badInput(`column ${unnamed + 1} has data, but no name in ${headerPlace}`, SHAPE_REMEDY);
+  if (names.length > 1 && isHeader(cells, header)) throw badInput('the row repeats the header', 'Delete this row.');
+}
+
+/** The first cell of a file that was appended can begin with a byte-order mark, which `trim` removes. */
+function isHeader(cells: readonly string[], { columns }: CsvHeader): boolean {
+  return columns.every((name, at) => cells[at]?.trim() === name);
 }
 
 /** A title has no separator, so the rows below it would pass for one column. */
-function checkSingleCell(cell: string, line: string, headerLine: number): void {
+function checkSingleCell(cell: string, line: string, headerPlace: string): void {
   const isQuoted = !line.startsWith(cell);
   if (isQuoted || !/[;\t]/.test(cell)) return;
-  throw badInput(`the row has several cells, but the header on line ${headerLine} has only one`, SHAPE_REMEDY);
+  throw badInput(`the row has several cells, but ${headerPlace} has only one`, SHAPE_REMEDY);
 }

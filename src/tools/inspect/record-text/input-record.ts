@@ -38,16 +38,9 @@ export function failedRow(line: number, error: unknown): InputRow {
   return {
     line,
     read: () => {
-      if (!isLineTooLong(error)) throw error;
-      const remedy =
-        "Check the file's format. JSON needs one record per line, and jq -c '.[]' converts an array to that. The limit depends on the available memory.";
-      throw new SluiceError(error.code, error.message, { remedy });
+      throw error;
     },
   };
-}
-
-export function isLineTooLong(error: unknown): error is SluiceError {
-  return error instanceof SluiceError && error.code === 'LINE_TOO_LONG';
 }
 
 /** How remedies name the settings, which are options in the CLI and fields in the console. */
@@ -59,6 +52,7 @@ export interface InputTerms {
   readonly records: string;
   readonly objects: string;
   readonly keyColumn: string;
+  readonly columns: string;
   readonly seconds: string;
 }
 
@@ -69,5 +63,6 @@ export const CLI_TERMS: InputTerms = {
   records: 'add --rows records',
   objects: 'add --rows objects',
   keyColumn: '--key-column',
+  columns: '--columns',
   seconds: 'read seconds with %T{s} in a --format template',
 };

@@ -15,11 +15,15 @@ import { isTransparent, isWellKnown, shortFormOf } from '../../../../common/sche
 import type { CellConverter, CellTypes } from '../../../inspect/record-text/csv-header.ts';
 import { checkJsonSize } from '../../../inspect/record-text/input-limits.ts';
 import { badInput } from '../../../inspect/record-text/input-record.ts';
+import { dateCell, timestampCell } from './time-cells.ts';
 
-/** The kinds of JSON value that a field accepts. `empty` is the empty string, which a date or an enum does not. */
-type Kinds = readonly (Kind | 'empty')[];
+/**
+ * The kinds of JSON value that a field accepts. `empty` is the empty string, which a date or an enum does not. A field that
+ * accepts only one of `date` and `timestamp` has that type.
+ */
+type Kinds = readonly (Kind | 'empty' | 'date' | 'timestamp')[];
 
-const TEXT: Kinds = ['string', 'empty'];
+const TEXT: Kinds = ['string', 'empty', 'date', 'timestamp'];
 const NUMBER: Kinds = ['integer', 'fraction'];
 const DECIMAL = /^(?:\+|(-))?(?=\.?\d)(\d*)(?:\.(\d*))?(e[+-]?\d+)?$/i;
 
@@ -33,14 +37,17 @@ export function cellTypes(key: PartEncoder | undefined, value: PartEncoder | und
 function converter(column: string, kinds: Kinds): CellConverter {
   const isText = kinds.includes('string') || kinds.length === 0;
   const ifEmpty = kinds.includes('null') ? 'null' : kinds.includes('empty') ? '""' : undefined;
+  const label = `column "${clipText(column)}"`;
+  const isDate = kinds.includes('date');
+  const timeCell = isDate === kinds.includes('timestamp') ? undefined : isDate ? dateCell : timestampCell;
   return (cell) => {
-    if (isText) return cell === '' ? ifEmpty : JSON.stringify(cell);
+    if (isText) return cell === '' ? ifEmpty : JSON.stringify(timeCell?.(cell, label) ?? cell);
     const text = cell.trim();
     const json = text === '' ? ifEmpty : jsonOf(text, kinds);
     if (json !== undefined || text === '') return json;
     const expected = describeKinds(KINDS.filter((kind) => kind !== 'null' && kinds.includes(kind)));
     throw badInput(
-      `column "${clipText(column)}": expected ${expected}, but found ${JSON.stringify(clipText(cell))}`,
+      `${label}: expected ${expected}, but found ${JSON.stringify(clipText(cell))}`,
       'Write numbers as in 1234.5, booleans as true or false, and arrays and objects as JSON.',
     );
   };
@@ -55,7 +62,8 @@ function jsonOf(text: string, kinds: Kinds): string | undefined {
     // An integer with an exponent is an ID that a spreadsheet has rounded.
     return kinds.includes('integer') && exponent === '' && /^0*$/.test(fraction) ? whole : undefined;
   }
-  if (/^(?:true|false)$/i.test(text)) return kinds.includes('boolean') ? text.toLowerCase() : undefined;
+  // PostgreSQL writes t and f.
+  if (/^(?:t|true|f|false)$/i.test(text)) return kinds.includes('boolean') ? String(/^t/i.test(text)) : undefined;
   if (/^(?:NaN|-?Infinity)$/.test(text)) return kinds.includes('fraction') ? `"${text}"` : undefined;
   if (!kinds.includes(text.startsWith('[') ? 'array' : 'object') || !/^[[{]/.test(text)) return undefined;
   checkJsonSize(text);
@@ -95,7 +103,9 @@ function kindsOf({ schema: { parsed }, codec }: PartEncoder, name?: string): Kin
 
 function ofAvro(type: AvroType): Kinds {
   if (type.kind === 'union') return type.branches.flatMap(ofAvro);
-  const isPlain = logicalTypeOf(type) === undefined;
+  const quantity = logicalTypeOf(type)?.quantity;
+  if (quantity === 'date' || quantity === 'timestamp') return ['string', quantity];
+  const isPlain = quantity === undefined;
   if (isPlain && (type.kind === 'string' || type.kind === 'bytes')) return TEXT;
   const shape = shapeOfType(type, 'json');
   if (shape !== 'number') return [shape as Kind];
@@ -106,6 +116,7 @@ function ofAvro(type: AvroType): Kinds {
 function ofProtobuf({ label, message, scalar }: Field): Kinds {
   if (label === 'repeated') return ['array', 'object'];
   if (message !== undefined) {
+    if (message.fullName === 'google.protobuf.Timestamp') return ['string', 'timestamp'];
     if (shortFormOf(message) !== undefined || isWellKnown(message, 'Value')) return ['string'];
     return isTransparent(message) ? ofProtobuf(message.fields[0]!) : ['object'];
   }
@@ -119,7 +130,9 @@ function ofJsonValue(root: SchemaNode): Kinds {
     const allowed = values && [...values.values()];
     const own = kinds.filter((kind) => allowed?.some((value) => kindOf(value) === kind) ?? true);
     const mayBeEmpty = allowed?.includes('') ?? (length.min === 0 && format === undefined && pattern === undefined);
-    return own.includes('string') && mayBeEmpty ? [...own, 'empty'] : own;
+    if (!own.includes('string')) return own;
+    const times: Kinds = format === 'date' ? ['date'] : format === 'date-time' ? ['timestamp'] : ['date', 'timestamp'];
+    return mayBeEmpty ? [...own, ...times, 'empty'] : [...own, ...times];
   });
 }
 

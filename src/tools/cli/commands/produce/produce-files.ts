@@ -2,7 +2,12 @@
 
 import { allowRecordsUpTo } from '../../../../client/producer/options.ts';
 import type { PARTITIONERS } from '../../../../client/producer/partitioner.ts';
-import { ProducerCore, type ProducerTotals, type Receipt } from '../../../../client/producer/producer-core.ts';
+import {
+  type DeliveryCallback,
+  ProducerCore,
+  type ProducerTotals,
+  type Receipt,
+} from '../../../../client/producer/producer-core.ts';
 import type { ProducerRecord } from '../../../../client/producer/producer-record.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
@@ -12,7 +17,6 @@ import { OutputClosedError } from '../../../../server/system/files/byte-sink.ts'
 import { knownLength, STANDARD_STREAM } from '../../../../server/system/files/byte-source.ts';
 import type { CellTypes } from '../../../inspect/record-text/csv-header.ts';
 import { type InputRecord, seemsInSeconds } from '../../../inspect/record-text/input-record.ts';
-import { isBlank } from '../../../inspect/record-text/json-record.ts';
 import { untilAborted } from '../../../inspect/record-text/until-aborted.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { reportRetries } from '../../connection/retry-messages.ts';
@@ -20,21 +24,21 @@ import { waitForTopic } from '../../connection/wait-for-topic.ts';
 import { byteCount, keyAndValue, wholeNumber } from '../../input/arguments.ts';
 import { unreadableFile } from '../../input/input-file.ts';
 import { type BatchOptions, parseAcks } from '../../input/producer-options.ts';
-import { createRecordParser, type RecordParser } from '../../input/record-parser.ts';
+import { createRecordParser } from '../../input/record-parser.ts';
 import { duration } from '../../input/times.ts';
 import { printJson, printMessage, printWarning } from '../../output/output.ts';
 import { formatBytes, formatCount, formatCounted, type Progress, startProgress } from '../../output/progress.ts';
 import { ignoreClosedOutput, RecordWriter } from '../../output/record-writer.ts';
 import { onStopSignal } from '../../stop-signals.ts';
 import type { EncodingOptions } from './encoding.ts';
+import { OversizedLines } from './oversized-lines.ts';
 import {
   checkFileTypes,
+  type FileBatch,
   type InputPosition,
   locationOf,
-  type Piece,
-  type Pieces,
   type ReadOptions,
-  readPieces,
+  readFiles,
 } from './read-input.ts';
 
 export interface ProduceOptions extends EncodingOptions, ReadOptions, BatchOptions {
@@ -66,29 +70,26 @@ export async function produceFiles(topic: string, files: readonly string[], opti
       '--format, --key-separator, --delimiter and --encoding cannot be combined with --whole, which sends files byte for byte',
     );
   }
-  if (options.format !== 'csv' && (options.keyColumn ?? options.rows) !== undefined)
-    throw new SluiceError('INVALID_ARGUMENT', '--key-column and --rows need --format csv');
+  if (options.format !== 'csv' && (options.columns ?? options.keyColumn ?? options.rows) !== undefined)
+    throw new SluiceError('INVALID_ARGUMENT', '--columns, --key-column and --rows need --format csv');
   const parser = createRecordParser(options);
   const isEncoded = usesSchemas(options);
-  const readPlain = recordReader(topic, parser, options);
+  const toPlain = recordBuilder(topic, options);
+  const skipsBlankLines = isEncoded && !options.tombstones;
   const length = totalLength(paths);
   await checkFileTypes(paths, parser, options);
   const isCheckable = length !== undefined && !options.whole;
-  if (isCheckable && hasFields && !isEncoded) await checkPieces(readPieces(paths, parser, options), readPlain);
+  if (isCheckable && hasFields && !isEncoded) await checkInput(readFiles(paths, parser, options), toPlain);
   const progress = startProgress(length, systemClock);
   const timeoutMs = options.timeout === undefined ? undefined : duration('--timeout', options.timeout);
   await using cluster = await openCluster(options, 'sluice-produce');
-  let readRecord = readPlain;
+  let toRecord = toPlain;
   let types: CellTypes | undefined;
   if (isEncoded) {
     const encoding = await (await import('./encoding.ts')).openEncoding(cluster, topic, options);
     types = encoding.types;
-    readRecord = (piece) => {
-      const isSkipped = Buffer.isBuffer(piece) && isBlank(piece) && !options.tombstones && !options.whole;
-      const record = isSkipped ? undefined : readPlain(piece);
-      return record && encoding.encode(record);
-    };
-    if (isCheckable) await checkPieces(readPieces(paths, parser, options, { types }), readRecord);
+    toRecord = (input) => encoding.encode(toPlain(input));
+    if (isCheckable) await checkInput(readFiles(paths, parser, options, { types, skipsBlankLines }), toRecord);
   }
   // If the lines name their topics, this one need not exist.
   if (!parser.namesTopics) await waitForTopic(cluster, topic, options);
@@ -114,9 +115,10 @@ export async function produceFiles(topic: string, files: readonly string[], opti
   try {
     const reporter = options.report ? new Reporter(producer, options.json) : undefined;
     if (reporter !== undefined) onAbort(reporter.failed, () => interruption.abort(reporter.failed.reason));
-    const input = untilAborted(readPieces(paths, parser, options, { isSending: true, types }), interruption.signal);
-    const context = { producer, isTransactional, reporter, readRecord, progress };
-    const send = (): ReturnType<typeof sendPieces> => sendPieces(input, context);
+    const pass = { isSending: true, types, skipsBlankLines };
+    const input = untilAborted(readFiles(paths, parser, options, pass), interruption.signal);
+    const context = { producer, isTransactional, reporter, toRecord, progress };
+    const send = (): ReturnType<typeof sendInput> => sendInput(input, context);
     sent = isTransactional ? await producer.transactions.run(send) : await send();
   } catch (error) {
     const failure = isTransactional ? withAbortNotice(error) : withSentCount(error, producer.totals);
@@ -156,13 +158,14 @@ function usesSchemas(options: ProduceOptions): boolean {
 }
 
 /** Rejects at the first invalid line, so that a bad file is not partially sent. */
-async function checkPieces(input: AsyncIterable<Pieces>, readRecord: SendContext['readRecord']): Promise<void> {
-  for await (const { pieces, placeOf } of input) {
-    for (const [index, piece] of pieces.entries()) {
+async function checkInput(input: AsyncIterable<FileBatch>, toRecord: SendContext['toRecord']): Promise<void> {
+  for await (const { count, read, placeOf } of input) {
+    for (let at = 0; at < count; at++) {
       try {
-        readRecord(piece);
+        const parsed = read(at);
+        if (parsed !== undefined) toRecord(parsed);
       } catch (error) {
-        throw withMessage(error, `${locationOf(placeOf!(index + 1))}: ${messageOf(error)} (nothing was sent)`);
+        throw withMessage(error, `${locationOf(placeOf(at))}: ${messageOf(error)} (nothing was sent)`);
       }
     }
   }
@@ -172,32 +175,41 @@ interface SendContext {
   readonly producer: ProducerCore;
   readonly isTransactional: boolean;
   readonly reporter: Reporter | undefined;
-  readonly readRecord: (piece: Piece) => ProducerRecord | undefined;
+  readonly toRecord: (input: InputRecord) => ProducerRecord;
   readonly progress: Progress;
 }
 
 /** Resolves when all records are acknowledged. If one fails, waits for those before it and rejects with the first error. */
-async function sendPieces(
-  input: AsyncIterable<Pieces>,
-  { producer, isTransactional, reporter, readRecord, progress }: SendContext,
+async function sendInput(
+  input: AsyncIterable<FileBatch>,
+  { producer, isTransactional, reporter, toRecord, progress }: SendContext,
 ): Promise<{ readonly records: number; readonly bytes: number }> {
   let records = 0;
   let bytes = 0;
   let failure: unknown;
+  const oversized = new OversizedLines();
+  // A function of its own, so that the callback does not keep the batch in memory.
+  const onDelivery =
+    (sequence: number, place: InputPosition): DeliveryCallback =>
+    (error) => {
+      if (error === undefined) return;
+      oversized.add(error, sequence, locationOf(place));
+      producer.reportWriteFailure(error);
+    };
   try {
-    for await (const { pieces, length, placeOf } of input) {
-      let at = 0;
-      for (const piece of pieces) {
-        at++;
+    for await (const { count, bytes: length, read, placeOf } of input) {
+      for (let at = 0; at < count; at++) {
         let hasCapacity = true;
         try {
-          const record = readRecord(piece);
-          if (record === undefined) continue;
-          if (reporter !== undefined) await reporter.send(record);
-          else hasCapacity = producer.write(record);
+          const parsed = read(at);
+          if (parsed === undefined) continue;
+          const record = toRecord(parsed);
+          const callback = OversizedLines.mayInclude(record) ? onDelivery(records, placeOf(at)) : undefined;
+          if (reporter !== undefined) await reporter.send(record, callback);
+          else hasCapacity = producer.write(record, callback);
           records++;
         } catch (error) {
-          throw placeOf === undefined ? error : withLineNumber(placeOf(at), error, !isTransactional && records > 0);
+          throw withLineNumber(placeOf(at), error, !isTransactional && records > 0);
         }
         if (!hasCapacity) await producer.drained();
       }
@@ -209,7 +221,7 @@ async function sendPieces(
   }
   const outcomes = [await settled(producer.flush()), await settled(reporter?.end())];
   failure ??= outcomes.find((outcome) => outcome !== undefined);
-  if (failure !== undefined) throw failure;
+  if (failure !== undefined) throw oversized.explain(failure);
   return { records, bytes };
 }
 
@@ -227,7 +239,9 @@ async function settled(promise: Promise<void> | undefined): Promise<unknown> {
 function withLineNumber(position: InputPosition, error: unknown, isPartlySent: boolean): SluiceError {
   const { line } = position;
   const next =
-    line === 1 || !isPartlySent ? '' : ` Then resume from line ${line}: the earlier lines were already sent.`;
+    line === undefined || line === 1 || !isPartlySent
+      ? ''
+      : ` Then resume from line ${line}: the earlier lines were already sent.`;
   const remedy = error instanceof SluiceError ? `${error.remedy ?? ''}${next}`.trim() || undefined : undefined;
   return withMessage(error, `${locationOf(position)}: ${messageOf(error)}`, remedy);
 }
@@ -267,15 +281,8 @@ function totalLength(paths: readonly string[]): number | undefined {
   return total;
 }
 
-/**
- * Returns a function that converts a piece of input into a record. It returns undefined for a blank line that does not
- * parse, because many programs end a file with one.
- */
-function recordReader(
-  topic: string,
-  parser: RecordParser,
-  options: ProduceOptions,
-): (piece: Piece) => ProducerRecord | undefined {
+/** Returns a function that completes a parsed line with what the options supply. */
+function recordBuilder(topic: string, options: ProduceOptions): (input: InputRecord) => ProducerRecord {
   const fixedPartition = options.partition === undefined ? undefined : wholeNumber('--partition', options.partition);
   const headers = options.header.map((text) => {
     const [key, value] = keyAndValue('--header', text);
@@ -290,7 +297,7 @@ function recordReader(
     printWarning(`timestamp ${timestamp} is sent as a time in 1970, because timestamps are in milliseconds`);
     return timestamp;
   };
-  const finish = ({ key, value, ...rest }: InputRecord): ProducerRecord => ({
+  return ({ key, value, ...rest }) => ({
     // The topic in a line of `consume --json` is the one that the record was read from.
     topic: options.format === 'json' ? topic : (rest.topic ?? topic),
     partition: fixedPartition ?? (keepsPartitions ? rest.partition : undefined),
@@ -299,18 +306,6 @@ function recordReader(
     headers: rest.headers === undefined ? headers : [...rest.headers, ...headers],
     timestamp: warnIfSeconds(rest.timestamp),
   });
-  return (piece) => {
-    if (!Buffer.isBuffer(piece)) return finish(piece.read());
-    try {
-      return finish(parser.parse(piece));
-    } catch (error) {
-      if (isBlank(piece)) return undefined;
-      if (!piece.includes(0) || options.encoding !== undefined || options.format === 'json') throw error;
-      const remedy =
-        'If the input is UTF-16 without a byte-order mark, add --encoding utf-16le or --encoding utf-16be.';
-      throw withMessage(error, `${messageOf(error)} (it contains NUL bytes)`, remedy);
-    }
-  };
 }
 
 /** Sends records and prints the partition and offset of each, in the order of the input. */
@@ -332,10 +327,10 @@ class Reporter {
     return this.#writer.failed;
   }
 
-  async send(record: ProducerRecord): Promise<void> {
+  async send(record: ProducerRecord, onFailure: DeliveryCallback | undefined): Promise<void> {
     const sent = this.#producer.send(record);
     // The send may fail before its turn to be reported.
-    sent.catch(() => undefined);
+    sent.catch((error) => onFailure?.(error, undefined));
     this.#pending++;
     this.#reported = this.#reported.then(() => this.#report(sent, record.timestamp));
     if (this.#pending >= MAX_PENDING_REPORTS) await this.#reported;

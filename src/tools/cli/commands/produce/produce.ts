@@ -18,7 +18,9 @@ By default, each line is the value of a record without a key. Other formats:
 A .csv file and JSON that spans several lines are rejected unless you choose a format. --format value sends their lines.
 A timestamp that seems to be in seconds is rejected, unless the record also has an offset.
 
-CSV cells stay strings, unless a schema gives the field another type. The separator can be a comma, semicolon or tab.
+CSV cells stay strings, unless a schema gives the field another type. The separator can be a comma, semicolon, tab or |.
+For a file without a header, name the columns with --columns id,name,price. A first row that begins with a number, a date or a
+UUID is rejected, unless --columns first-row confirms that it is the header.
 A header with "value" and only some of the other columns of an export needs --rows records or --rows objects.
 
 Lines end with LF or CRLF, or with CR if there is no LF. With --delimiter '\\n' only LF ends a line, and any CR is part of the value.
@@ -52,6 +54,10 @@ export function addProduceCommand(program: Command): void {
       'separator between the key and value in each line (default: records have no key)',
     )
     .option('-f, --format <format>', "input format: value, json, csv, or a template such as '%k %v\\n'")
+    .option(
+      '--columns <names>',
+      'with --format csv, the column names of a file without a header, or first-row to confirm its header',
+    )
     .option('--key-column <name>', 'with --format csv, the column that holds the key (default: records have no key)')
     .addOption(
       new Option('--rows <kind>', 'with --format csv, what the rows are (default: the header decides)').choices([

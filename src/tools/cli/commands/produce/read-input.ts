@@ -1,6 +1,5 @@
-/** Splits the files of `produce` into the pieces that become records. */
-import { isUtf8 } from 'node:buffer';
-import { SluiceError } from '../../../../common/base/errors.ts';
+/** Reads the files of `produce` as its options say, and prints what the user should know about them. */
+import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { clipText } from '../../../../common/base/text/clip-text.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import {
@@ -10,11 +9,13 @@ import {
   readWhole,
   STANDARD_STREAM,
 } from '../../../../server/system/files/byte-source.ts';
-import { readTextLines } from '../../../../server/system/files/text-source.ts';
-import type { CellTypes, CsvHeader, RowKind } from '../../../inspect/record-text/csv-header.ts';
-import { readCsv } from '../../../inspect/record-text/csv-reader.ts';
-import { inputLimits } from '../../../inspect/record-text/input-limits.ts';
-import { CLI_TERMS, failedRow, type InputRow, isLineTooLong } from '../../../inspect/record-text/input-record.ts';
+import type { CellTypes, RowKind } from '../../../inspect/record-text/csv-header.ts';
+import {
+  type InputBatch,
+  type ReadOptions as ReaderOptions,
+  readInput,
+} from '../../../inspect/record-text/input-reader.ts';
+import { CLI_TERMS, type InputRecord } from '../../../inspect/record-text/input-record.ts';
 import { isBlank, MAX_OPENING_LINE, ONE_PER_LINE, opensJson } from '../../../inspect/record-text/json-record.ts';
 import { unreadableFile } from '../../input/input-file.ts';
 import type { InputOptions, RecordParser } from '../../input/record-parser.ts';
@@ -22,51 +23,45 @@ import { printMessage } from '../../output/output.ts';
 
 export interface ReadOptions extends InputOptions {
   readonly whole: boolean;
+  readonly columns?: string;
   readonly keyColumn?: string;
   readonly rows?: RowKind;
 }
 
 export interface InputPosition {
   readonly path: string;
-  /** The first line is 1. */
-  readonly line: number;
+  /** The first line is 1. Undefined if the whole file is one record. */
+  readonly line: number | undefined;
 }
 
-/** Bytes that the record parser has yet to parse, or a row that parses itself. */
-export type Piece = Buffer | InputRow;
-
-export interface Pieces {
-  /** Each piece is one record. */
-  readonly pieces: readonly Piece[];
-  /** The number of input bytes consumed, including delimiters. */
-  readonly length: number;
-  /** Maps a 1-based piece number to its line. Undefined if a whole file is one record. */
-  readonly placeOf: ((piece: number) => InputPosition) | undefined;
+export interface FileBatch extends Omit<InputBatch, 'lineOf'> {
+  readonly placeOf: (index: number) => InputPosition;
 }
 
 interface Pass {
   /** Files may be read twice, but only the pass that sends them prints warnings and headers. */
   readonly isSending?: boolean;
   readonly types?: CellTypes | undefined;
+  readonly skipsBlankLines?: boolean;
 }
 
-/** Only the first lines of a file are checked for UTF-8, so that the check does not lower throughput. */
-const MAX_ENCODING_CHECK_LINES = 1000;
 const AS_LINES = 'To send each line as a record anyway, add --format value.';
 
-export async function* readPieces(
+export async function* readFiles(
   paths: readonly string[],
   parser: RecordParser,
   options: ReadOptions,
   pass: Pass = {},
-): AsyncGenerator<Pieces> {
+): AsyncGenerator<FileBatch> {
   for (const path of paths) {
     try {
       if (options.whole) {
-        const content = await readWhole(path, MAX_LINE_BYTES);
-        yield { pieces: [content], length: content.length, placeOf: undefined };
-      } else if (options.format === 'csv') yield* readRows(path, options, pass);
-      else yield* readLinePieces(path, parser, options, pass);
+        const value = await readWhole(path, MAX_LINE_BYTES);
+        yield { count: 1, bytes: value.length, read: () => ({ value }), placeOf: () => ({ path, line: undefined }) };
+        continue;
+      }
+      for await (const { lineOf, ...batch } of readInput(readChunks(path), readerOptions(path, parser, options, pass)))
+        yield { ...batch, placeOf: (index) => ({ path, line: lineOf(index) }) };
     } catch (error) {
       throw error instanceof SluiceError ? error : unreadableFile(path, error);
     }
@@ -83,8 +78,9 @@ export async function checkFileTypes(paths: readonly string[], parser: RecordPar
       });
     }
     if (knownLength(path) === undefined) continue;
-    for await (const { pieces } of readPieces([path], parser, options)) {
-      if (pieces.some((piece) => !Buffer.isBuffer(piece) || !isBlank(piece))) break;
+    // The first line that is not blank is checked when it is read.
+    for await (const { count, read } of readFiles([path], parser, options, { skipsBlankLines: true })) {
+      if (Array.from({ length: count }).some((_, index) => read(index) !== undefined)) break;
     }
   }
 }
@@ -93,54 +89,39 @@ function hasDefaultFormat({ format, keySeparator, delimiter, whole }: ReadOption
   return !whole && (format ?? keySeparator ?? delimiter) === undefined;
 }
 
-async function* readRows(path: string, options: ReadOptions, { isSending, types }: Pass): AsyncGenerator<Pieces> {
-  const { encoding, keyColumn } = options;
-  const onHeader = ({ names, kind }: CsvHeader): void => {
-    const meaning = kind === 'records' ? 'each row is an exported record' : 'each row is sent as a JSON object';
-    const columns = `columns ${names.map((name) => JSON.stringify(clipText(name))).join(', ')}; ${meaning}`;
-    if (isSending) printMessage(visibleText(path === STANDARD_STREAM ? columns : `${path}: ${columns}`));
+function readerOptions(path: string, parser: RecordParser, options: ReadOptions, pass: Pass): ReaderOptions {
+  const { format, encoding, columns, keyColumn, rows } = options;
+  const { isSending, types, skipsBlankLines } = pass;
+  const shared = { encoding, terms: CLI_TERMS, delimiter: parser.isDelimiterExact ? parser.delimiter : undefined };
+  if (format === 'json') return { ...shared, format };
+  if (format === 'csv') {
+    const onHeader: ReaderOptions['onHeader'] = ({ names, kind }) => {
+      const meaning = kind === 'records' ? 'each row is an exported record' : 'each row is sent as a JSON object';
+      const text = `columns ${names.map((name) => JSON.stringify(clipText(name))).join(', ')}; ${meaning}`;
+      if (isSending) printMessage(visibleText(path === STANDARD_STREAM ? text : `${path}: ${text}`));
+    };
+    return { ...shared, format, columns, keyColumn, rows, types, onHeader };
+  }
+  return {
+    ...shared,
+    format: 'bytes',
+    acceptsRest: parser.acceptsRest,
+    parse: (line) => (skipsBlankLines && isBlank(line) ? undefined : parseLine(line, parser, encoding)),
+    onFirstLine: hasDefaultFormat(options) ? (bytes, line) => checkFirstLine(bytes, { path, line }) : undefined,
+    onNotUtf8: isSending && !parser.isDelimiterExact ? (line) => warnAboutEncoding({ path, line }) : undefined,
+    onCarriageReturn: isSending ? (line) => warnAboutCarriageReturn({ path, line }) : undefined,
   };
-  const csv = { encoding, keyColumn, rows: options.rows, types, terms: CLI_TERMS, onHeader };
-  for await (const { rows, bytes } of readCsv(readChunks(path), csv))
-    yield { pieces: rows, length: bytes, placeOf: (piece) => ({ path, line: rows[piece - 1]!.line }) };
 }
 
-async function* readLinePieces(
-  path: string,
-  { delimiter, isDelimiterExact, acceptsRest }: RecordParser,
-  options: ReadOptions,
-  { isSending }: Pass,
-): AsyncGenerator<Pieces> {
-  const isJson = options.format === 'json';
-  let linesBefore = 0;
-  let awaitsFirstLine = hasDefaultFormat(options);
-  let linesToCheck = isSending && !isDelimiterExact && !isJson ? MAX_ENCODING_CHECK_LINES : 0;
-  const lines = readTextLines(path, {
-    delimiter: isDelimiterExact ? delimiter : undefined,
-    acceptsRest,
-    encoding: options.encoding,
-    maxLineBytes: isJson ? inputLimits().maxRowBytes : undefined,
-    onCarriageReturn: isSending ? (line) => warnAboutCarriageReturn({ path, line }) : undefined,
-  });
+/** Returns undefined for a blank line that does not parse, because many programs end a file with one. */
+function parseLine(line: Buffer, parser: RecordParser, encoding: string | undefined): InputRecord | undefined {
   try {
-    for await (const pieces of lines) {
-      const length = pieces.reduce((sum, piece) => sum + piece.length + delimiter.length, 0);
-      const firstLine = linesBefore;
-      const first = awaitsFirstLine ? pieces.findIndex((piece) => !isBlank(piece)) : -1;
-      if (first !== -1) {
-        awaitsFirstLine = false;
-        checkFirstLine(pieces[first]!, { path, line: firstLine + first + 1 });
-      }
-      const invalid = pieces.slice(0, linesToCheck).findIndex((piece) => !isUtf8(piece));
-      if (invalid !== -1) warnAboutEncoding({ path, line: firstLine + invalid + 1 });
-      linesToCheck = invalid === -1 ? Math.max(0, linesToCheck - pieces.length) : 0;
-      yield { pieces, length, placeOf: (piece) => ({ path, line: firstLine + piece }) };
-      linesBefore += pieces.length;
-    }
-  } catch (error) {
-    if (!isJson || !isLineTooLong(error)) throw error;
-    const line = linesBefore + 1;
-    yield { pieces: [failedRow(line, error)], length: 0, placeOf: () => ({ path, line }) };
+    return parser.parse(line);
+  } catch (cause) {
+    if (isBlank(line)) return undefined;
+    if (!line.includes(0) || encoding !== undefined || !(cause instanceof SluiceError)) throw cause;
+    const remedy = 'If the input is UTF-16 without a byte-order mark, add --encoding utf-16le or --encoding utf-16be.';
+    throw new SluiceError(cause.code, `${messageOf(cause)} (it contains NUL bytes)`, { remedy, cause });
   }
 }
 
@@ -164,5 +145,6 @@ function warnAboutCarriageReturn(position: InputPosition): void {
 }
 
 export function locationOf({ line, path }: InputPosition): string {
+  if (line === undefined) return path === STANDARD_STREAM ? 'standard input' : path;
   return path === STANDARD_STREAM ? `line ${line}` : `${path}:${line}`;
 }

@@ -1,33 +1,22 @@
 /** Imports records from a file: one value per line, JSON lines as written by `sluice consume --json`, or CSV. */
 
-import { isUtf8 } from 'node:buffer';
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { allowRecordsUpTo } from '../../../../client/producer/options.ts';
 import { ProducerCore } from '../../../../client/producer/producer-core.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { clipText } from '../../../../common/base/text/clip-text.ts';
 import { formatCount, formatCounted } from '../../../../common/base/text/quantities.ts';
-import { notText } from '../../../../server/system/files/text-decoding.ts';
-import { badEncoding, textLines } from '../../../../server/system/files/text-source.ts';
-import type { CsvHeader, CsvOptions } from '../../../inspect/record-text/csv-header.ts';
-import { readCsv } from '../../../inspect/record-text/csv-reader.ts';
-import { inputLimits } from '../../../inspect/record-text/input-limits.ts';
-import {
-  badInput,
-  failedRow,
-  type InputRecord,
-  type InputRow,
-  type InputTerms,
-  isLineTooLong,
-} from '../../../inspect/record-text/input-record.ts';
-import { isBlank, parseJsonRecord } from '../../../inspect/record-text/json-record.ts';
+import { givenColumns } from '../../../inspect/record-text/csv-header.ts';
+import type { CsvReadOptions } from '../../../inspect/record-text/csv-reader.ts';
+import { type InputBatch, readInput } from '../../../inspect/record-text/input-reader.ts';
+import type { InputTerms } from '../../../inspect/record-text/input-record.ts';
 import { untilAborted } from '../../../inspect/record-text/until-aborted.ts';
 import type { ImportResult } from '../api-types.ts';
 import { MAX_REQUEST_BYTES } from './produce-records.ts';
 
 export const IMPORT_FORMATS = ['lines', 'jsonl', 'csv'] as const;
 
-export interface ImportOptions extends Pick<CsvOptions, 'rows' | 'keyColumn'> {
+export interface ImportOptions extends Pick<CsvReadOptions, 'encoding' | 'columns' | 'rows' | 'keyColumn'> {
   readonly topic: string;
   readonly format: (typeof IMPORT_FORMATS)[number];
   /** Whether to use the partitions given in the file. Otherwise records are partitioned by key. */
@@ -37,16 +26,17 @@ export interface ImportOptions extends Pick<CsvOptions, 'rows' | 'keyColumn'> {
 /** Buffered records are still written after a stop or a rejection, so the buffer is small. */
 const MAX_BUFFERED_BYTES = 1024 * 1024;
 const BATCH_BYTES = 128 * 1024;
-const CARRIAGE_RETURN = 0x0d;
+const READ_AS = { lines: 'text', jsonl: 'json', csv: 'csv' } as const;
 /** A page that cancels also closes its upload, and either may arrive first. */
 const STOPPED = 'the import stopped early';
 const TERMS: InputTerms = {
-  encoding: 'Save the file as UTF-8.',
+  encoding: 'Set Encoding to that of the file, or save the file as UTF-8.',
   utf16: 'save the file as UTF-8',
   lines: 'choose the format Lines',
   records: 'set Rows to "Exported records"',
   objects: 'set Rows to "JSON objects"',
   keyColumn: 'Key column',
+  columns: 'Column names',
   seconds: 'in milliseconds',
 };
 
@@ -93,15 +83,14 @@ export class RecordImport {
       ...allowRecordsUpTo(MAX_REQUEST_BYTES),
     });
     const chunks = untilAborted(this.#counted(file), this.#stop.signal);
-    const onHeader = ({ kind, names }: CsvHeader): void => {
+    const onHeader: CsvReadOptions['onHeader'] = ({ kind, names }) => {
       if (kind === 'objects') this.#columns = names.map(clipText);
     };
-    const isCsv = options.format === 'csv';
-    const input = isCsv ? readCsv(chunks, { ...options, terms: TERMS, onHeader }) : readLines(chunks, options);
+    const input = readInput(chunks, { ...options, format: READ_AS[options.format], terms: TERMS, onHeader });
     try {
-      for await (const { rows } of input) {
-        for (const row of rows) {
-          if (!this.#write(producer, row, options)) await producer.drained();
+      for await (const batch of input) {
+        for (let at = 0; at < batch.count; at++) {
+          if (!this.#write(producer, batch, at, options)) await producer.drained();
           this.#stop.signal.throwIfAborted();
         }
       }
@@ -109,7 +98,7 @@ export class RecordImport {
       this.#fail({ error, recordsBefore: this.#submitted });
     }
     await producer.close();
-    if (this.#failure !== undefined) throw this.#explain(this.#failure, isCsv);
+    if (this.#failure !== undefined) throw this.#explain(this.#failure, options);
     return this.progress;
   }
 
@@ -125,10 +114,13 @@ export class RecordImport {
   }
 
   /** Returns false if the buffer is full. */
-  #write(producer: ProducerCore, { line, read }: InputRow, { topic, keepsPartitions }: ImportOptions): boolean {
+  #write(producer: ProducerCore, batch: InputBatch, at: number, { topic, keepsPartitions }: ImportOptions): boolean {
     const recordsBefore = this.#submitted;
+    const line = batch.lineOf(at);
     try {
-      const { key, value, headers, timestamp, partition } = read();
+      const parsed = batch.read(at);
+      if (parsed === undefined) return true;
+      const { key, value, headers, timestamp, partition } = parsed;
       const record = { topic, key, value, headers, timestamp, partition: keepsPartitions ? partition : undefined };
       const hasCapacity = producer.write(record, this.#onDelivery(line, recordsBefore));
       this.#submitted++;
@@ -157,7 +149,8 @@ export class RecordImport {
     this.#stop.abort(failure.error);
   }
 
-  #explain({ error, line, recordsBefore }: Failure, isCsv: boolean): SluiceError {
+  #explain({ error, line, recordsBefore }: Failure, options: ImportOptions): SluiceError {
+    const hasHeader = options.format === 'csv' && givenColumns(options) === undefined;
     const [written, last] = [this.#written, this.#lastWrittenLine];
     const later = written - recordsBefore;
     // The broker names the record's position in its batch.
@@ -173,45 +166,9 @@ export class RecordImport {
     const next =
       later > 0 || this.#isUncertain
         ? 'Check the topic before you import these lines again, to avoid duplicates.'
-        : `To avoid duplicates, import only ${isCsv ? 'the header and ' : ''}the rest, starting ${start}.`;
+        : `To avoid duplicates, import only ${hasHeader ? 'the header and ' : ''}the rest, starting ${start}.`;
     const fix = known?.code === 'BAD_ENCODING' ? TERMS.encoding : (known?.remedy ?? '');
     const remedy = `${fix} ${written > 0 || this.#isUncertain ? next : ''}`.trim() || undefined;
     return new SluiceError(known?.code ?? 'UNEXPECTED', message, { remedy, cause: error });
   }
-}
-
-/** Yields the lines of each chunk, except blank ones. */
-async function* readLines(
-  chunks: AsyncIterable<Buffer>,
-  { format }: ImportOptions,
-): AsyncGenerator<{ readonly rows: readonly InputRow[] }, void, void> {
-  const parse = format === 'jsonl' ? (line: Buffer) => parseJsonRecord(line, TERMS) : parseValue;
-  let line = 0;
-  let hasText = false;
-  try {
-    for await (const lines of textLines(chunks, { maxLineBytes: inputLimits().maxRowBytes })) {
-      const rows: InputRow[] = [];
-      for (const bytes of lines) {
-        line++;
-        if (isBlank(bytes)) continue;
-        // The first line shows whether the file is text. A later record may contain NUL.
-        rows.push(!hasText && bytes.includes(0) ? failedRow(line, notText()) : { line, read: () => parse(bytes) });
-        hasText = true;
-      }
-      yield { rows };
-    }
-  } catch (error) {
-    if (!isLineTooLong(error)) throw error;
-    yield { rows: [failedRow(line + 1, error)] };
-  }
-}
-
-function parseValue(line: Buffer): InputRecord {
-  if (line.includes(CARRIAGE_RETURN))
-    throw badInput(
-      'some lines of the file end with CR, and others with LF',
-      'Save the file with LF or CRLF line endings.',
-    );
-  if (!isUtf8(line)) throw badEncoding('the line is not UTF-8', line);
-  return { value: line };
 }

@@ -9,9 +9,11 @@ import { choiceParameter } from '../../../../server/http/validation.ts';
 import { ROW_KINDS } from '../../../inspect/record-text/csv-header.ts';
 import type { ImportResult } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
+import { IMPORT_ENCODINGS } from './import-encodings.ts';
 import { IMPORT_FORMATS, RecordImport } from './import-records.ts';
 
 const path = '/api/topics/:name/import';
+const ENCODINGS = IMPORT_ENCODINGS.map(([name]) => name);
 
 export const importRoutes: readonly Route[] = [
   { method: 'POST', path, body: 'stream', plan: 'only adds', handle: importFile },
@@ -24,11 +26,15 @@ const imports = new WeakMap<Cluster, { readonly byId: Map<string, RecordImport>;
 
 async function importFile({ cluster, params, query, stream, signal, logger }: ApiRequest): Promise<ImportResult> {
   const rows = choiceParameter(query, 'rows', ['auto', ...ROW_KINDS], 'auto');
+  const encoding = choiceParameter(query, 'encoding', ENCODINGS, 'utf-8');
   const topic = params['name']!;
   const started = new RecordImport(cluster, stream, {
     topic,
     format: choiceParameter(query, 'format', IMPORT_FORMATS, IMPORT_FORMATS[0]),
     keepsPartitions: query.get('partitions') === 'keep',
+    // UTF-8 needs no conversion, and is checked line by line.
+    encoding: encoding === 'utf-8' ? undefined : encoding,
+    columns: query.get('columns') || undefined,
     rows: rows === 'auto' ? undefined : rows,
     keyColumn: query.get('keyColumn') || undefined,
   });

@@ -1,6 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ImportResult } from '../../../api/api-types.ts';
+import { IMPORT_ENCODINGS, type ImportEncoding } from '../../../api/records/import-encodings.ts';
 import { asApiError } from '../../browser/api.ts';
+import { checkEncoding } from '../../browser/file-encoding.ts';
 import { notify } from '../../browser/notices.ts';
 import { reloadAll } from '../../browser/resource.ts';
 import { commands } from '../../browser/session.ts';
@@ -29,19 +31,27 @@ export function ImportDialog({ topic, onClose }: { topic: string; onClose: () =>
   const [format, setFormat] = useState<Format>('lines');
   const [keepsPartitions, setKeepsPartitions] = useState(false);
   const [rows, setRows] = useState<'' | 'records' | 'objects'>('');
+  const [encoding, setEncoding] = useState<ImportEncoding>('utf-8');
+  const [names, setNames] = useState('');
   const [keyColumn, setKeyColumn] = useState('');
   const { upload, stop, progress, isStopping } = useUpload(topic);
   const choose = (chosen: File | undefined): void => {
     setFile(chosen);
+    // Both would silently misread another file.
+    if (file !== undefined) {
+      setEncoding('utf-8');
+      setNames('');
+    }
     if (chosen !== undefined) setFormat(formatOf(chosen.name));
   };
-  const csv = format === 'csv' ? { rows: rows || undefined, keyColumn: keyColumn.trim() || undefined } : {};
-  const query = { format, partitions: keepsPartitions && format !== 'lines' ? 'keep' : undefined, ...csv };
+  const csv = { columns: names.trim() || undefined, rows: rows || undefined, keyColumn: keyColumn.trim() || undefined };
+  const reading = { format, encoding: encoding === 'utf-8' ? undefined : encoding, ...(format === 'csv' && csv) };
+  const query = { ...reading, partitions: keepsPartitions && format !== 'lines' ? 'keep' : undefined };
   return (
     <ChangeDialog
       title={`Import records into ${topic}`}
       action="Import"
-      command={file && commands.value.importRecords(topic, { file: file.name, format, keepsPartitions, ...csv })}
+      command={file && commands.value.importRecords(topic, { file: file.name, keepsPartitions, ...reading })}
       change="only adds"
       onApply={() => upload(file!, query)}
       done={({ records, bytes, columns }) =>
@@ -61,6 +71,7 @@ export function ImportDialog({ topic, onClose }: { topic: string; onClose: () =>
         onChange={setFormat}
       />
       <p class="quiet">{EXPLANATIONS[format]}</p>
+      <Select label="Encoding" value={encoding} options={IMPORT_ENCODINGS} onChange={setEncoding} />
       {format === 'csv' && (
         <>
           <Select
@@ -72,6 +83,12 @@ export function ImportDialog({ topic, onClose }: { topic: string; onClose: () =>
               ['objects', 'JSON objects'],
             ]}
             onChange={setRows}
+          />
+          <TextField
+            label="Column names"
+            hint="Only for a file without a header, as in id,name,price."
+            value={names}
+            onInput={setNames}
           />
           <TextField label="Key column" hint="Optional, for JSON objects." value={keyColumn} onInput={setKeyColumn} />
         </>
@@ -115,7 +132,13 @@ function useUpload(topic: string) {
     running.current = new AbortController();
     onProgress({ records: 0, bytes: 0 });
     try {
-      return await uploadRecords(topic, file, { query, signal: running.current.signal, onProgress });
+      const { signal } = running.current;
+      await checkEncoding(file, {
+        encoding: query['encoding'] ?? 'utf-8',
+        isJson: query['format'] === 'jsonl',
+        signal,
+      });
+      return await uploadRecords(topic, file, { query, signal, onProgress });
     } catch (error) {
       if (isClosed.current) notify(asApiError(error).message);
       void reloadAll();
