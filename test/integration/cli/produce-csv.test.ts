@@ -243,3 +243,17 @@ it('rejects deeply nested JSON before parsing it', async () => {
   await assertRejected(['-f', 'csv', '--rows', 'records'], why, `value,headers\na,${deep}`);
   await sluice.output(['produce', 'deep', '-f', 'json'], { input: `{"value":"\\"${deep}"}` });
 });
+
+it('says which imported rows a filter cannot evaluate, and how to name a column', async () => {
+  const input = 'Kunden-Nr.;betrag\n004242;1500,50\n7;2000\n8;9,90\n';
+  await sluice.output(['produce', 'invoices', '-f', 'csv', '-p', '0'], { input });
+  await sluice.output(['produce', 'invoices'], { input: '{}\n' });
+  const search = (line: string) => sluice.run(['consume', 'invoices', '--offset', ':end', '--search', line]);
+  const { stdout, stderr } = await search('betrag > 1000');
+  assert.equal(stdout, '{"Kunden-Nr.":"7","betrag":"2000"}\n');
+  assert.match(
+    stderr,
+    /could not be evaluated on 2 records.*invoices-0 at offset 0: cannot compare the text "1500,50"/,
+  );
+  assert.match((await search('Kunden-Nr. == "004242"')).stderr, /--search 'value\["Kunden-Nr."\] == "004242"'/);
+});

@@ -5,6 +5,7 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { loadPackage } from '../../base/process/load-package.ts';
 import { Decimal } from '../decimal.ts';
 import { ExactNumber, isJsonObject, type JsonValue } from '../exact-json.ts';
+import { calculationFailure, callFailure, comparisonFailure, resultFailure, zonedFailure } from './failures.ts';
 import { calculate, checkComparable, compare, compareJson, forLibrary, sizeOf } from './operators.ts';
 import { convertTime, Time, timePart } from './times.ts';
 import { invalidCondition, type Source, type Translation, translate } from './translate.ts';
@@ -17,12 +18,16 @@ const MAX_STEPS = 2_000_000;
 const FAILURE_STEPS = 20;
 /** Each conversion to a time zone builds a formatter. */
 const TIME_ZONE_STEPS = 1000;
+/** A loop can fail once per element. */
+const MAX_FAILURES = 1000;
 
 export class Condition {
   readonly #translation: Translation;
   readonly #evaluate: (variables: Cel.Context) => unknown;
   readonly #tooMuchWork: SluiceError;
   #stepsLeft = 0;
+  /** The errors that this file's functions have thrown in the current evaluation, with their reasons. */
+  readonly #failures = new Map<unknown, () => string | undefined>();
 
   /** Throws INVALID_ARGUMENT with the position of the error. */
   constructor(source: Source) {
@@ -57,6 +62,7 @@ export class Condition {
    */
   evaluate(variables: Record<string, unknown>): unknown {
     this.#stepsLeft = MAX_STEPS;
+    if (this.#failures.size > 0) this.#failures.clear();
     let result: unknown;
     try {
       result = this.#evaluate(variables);
@@ -65,6 +71,30 @@ export class Condition {
     }
     if (this.#stepsLeft < 0) throw this.#tooMuchWork;
     return result;
+  }
+
+  /** Why the last evaluation returned this result instead of a boolean. Undefined if a field was merely missing or null. */
+  reasonFor(result: unknown): string | undefined {
+    // In `a || b`, the error of a missing field can hide that of the other operand.
+    for (const describe of this.#failures.values()) {
+      const reason = describe();
+      if (reason !== undefined) return reason;
+    }
+    return this.#failures.has(result) ? undefined : resultFailure(result);
+  }
+
+  #withReason<Args extends unknown[], Result>(
+    describe: (...args: NoInfer<Args>) => string | undefined,
+    run: (...args: Args) => Result,
+  ): (...args: Args) => Result {
+    return (...args) => {
+      try {
+        return run(...args);
+      } catch (error) {
+        if (this.#failures.size < MAX_FAILURES) this.#failures.set(error, () => describe(...args));
+        throw error;
+      }
+    };
   }
 
   #spend(steps: number): void {
@@ -89,40 +119,59 @@ export class Condition {
     const otherTypes = new Map(['+', '-'].map((operator) => [operator, plain.parse(`a ${operator} b`)]));
     return environment
       .registerFunction('_number(int): dyn', (index: bigint) => numbers[Number(index)])
-      .registerFunction('_compare(string, dyn, dyn): bool', (operator: string, a: unknown, b: unknown) => {
-        if (!isJson) checkComparable(operator, a, b);
-        return (isJson ? compareJson : compare)(
-          operator,
-          this.#read(a),
-          operator === 'in' && b instanceof Map ? b : this.#read(b),
-        );
-      })
+      .registerFunction(
+        '_compare(string, dyn, dyn): bool',
+        this.#withReason(comparisonFailure, (name: string, a: unknown, b: unknown) => {
+          const operator = name === 'has' ? 'in' : name;
+          if (!isJson) checkComparable(operator, a, b);
+          return (isJson ? compareJson : compare)(
+            operator,
+            this.#read(a),
+            operator === 'in' && b instanceof Map ? b : this.#read(b),
+          );
+        }),
+      )
       .registerFunction(
         '_calculate(string, dyn, dyn): dyn',
-        (operator: string, a: unknown, b: unknown) =>
-          calculate(operator, this.#read(a), this.#read(b), isJson) ?? otherTypes.get(operator)!({ a, b }),
+        this.#withReason(
+          calculationFailure,
+          (operator: string, a: unknown, b: unknown) =>
+            calculate(operator, this.#read(a), this.#read(b), isJson) ?? otherTypes.get(operator)!({ a, b }),
+        ),
       )
       .registerFunction('_argument(dyn, string): dyn', (value: unknown, name: string) =>
         forLibrary(name === 'size' && typeof value === 'object' ? value : this.#read(value), name),
       )
-      .registerFunction('_time(string, dyn): dyn', convertTime)
-      .registerFunction('_timePart(string, dyn): int', timePart)
-      .registerFunction('_timePart(string, dyn, dyn): int', (method: string, time: unknown, zone: unknown) => {
-        this.#spend(TIME_ZONE_STEPS);
-        return timePart(method, time, this.#read(zone));
-      })
+      .registerFunction('_time(string, dyn): dyn', this.#withReason(callFailure, convertTime))
+      .registerFunction(
+        '_timePart(string, dyn): int',
+        this.#withReason(callFailure, (method: string, time: unknown) => timePart(method, time)),
+      )
+      .registerFunction(
+        '_timePart(string, dyn, dyn): int',
+        this.#withReason(zonedFailure, (method: string, time: unknown, zone: unknown) => {
+          this.#spend(TIME_ZONE_STEPS);
+          return timePart(method, time, this.#read(zone));
+        }),
+      )
       .registerFunction('_loop(dyn, int): dyn', (items: unknown, steps: bigint) => {
         const count = items instanceof Map ? items.size : Array.isArray(items) ? items.length : 0;
         this.#spend(count * (Number(steps) + FAILURE_STEPS));
         return items;
       })
-      .registerFunction('_matches(dyn, int): bool', (value: unknown, index: bigint) => {
-        const text = value instanceof Time ? value.text : value;
-        if (typeof text !== 'string') throw new TypeError('Only a string matches a pattern');
-        const pattern: Re2.RE2JS = patterns[Number(index)]!;
-        this.#spend(1 + (text.length * pattern.programSize()) / 64);
-        return pattern.test(text);
-      });
+      .registerFunction(
+        '_matches(dyn, int): bool',
+        this.#withReason(
+          (value, _index) => callFailure('matches', value),
+          (value: unknown, index: bigint) => {
+            const text = value instanceof Time ? value.text : value;
+            if (typeof text !== 'string') throw new TypeError('Only a string matches a pattern');
+            const pattern: Re2.RE2JS = patterns[Number(index)]!;
+            this.#spend(1 + (text.length * pattern.programSize()) / 64);
+            return pattern.test(text);
+          },
+        ),
+      );
   }
 }
 

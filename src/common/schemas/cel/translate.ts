@@ -152,9 +152,9 @@ class Translator {
         typeof argument.args[1].args === 'string' &&
         argument.args[1].op === 'value'
       )
-        return `_compare("in", ${this.write(argument.args[1])}, ${this.write(argument.args[0])})`;
+        return `_compare("has", ${this.write(argument.args[1])}, ${this.write(argument.args[0])})`;
       if (argument.op !== '.') this.#fail(argument.start, 'has() needs a field', 'Write has(value.name).');
-      return `_compare("in", "${argument.args[1]}", ${this.write(argument.args[0])})`;
+      return `_compare("has", "${argument.args[1]}", ${this.write(argument.args[0])})`;
     }
     if (name === 'timestamp' || name === 'duration') {
       if (argument.op === 'value' && !isTime(name, argument.args))

@@ -5,6 +5,7 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import { fc } from '../../../common/base/random-tests.test-support.ts';
 import { textLines } from '../../../server/system/files/text-source.ts';
 import type { InputRecord } from '../../inspect/record-text/input-record.ts';
+import { parseJsonRecord } from '../../inspect/record-text/json-record.ts';
 import { recordFormatter, TOKENS, writtenAs } from '../output/record-format.ts';
 import type { UnpackedRecord } from '../output/record-unpack.ts';
 import { createRecordParser } from './record-parser.ts';
@@ -63,7 +64,7 @@ async function produce(format: string, input: Buffer | string): Promise<InputRec
   })();
   const records: InputRecord[] = [];
   for await (const lines of textLines(chunks, { delimiter: isDelimiterExact ? delimiter : undefined, acceptsRest }))
-    records.push(...lines.map(parse));
+    records.push(...lines.map((line) => (format === 'json' ? parseJsonRecord(line) : parse(line))));
   return records;
 }
 

@@ -8,7 +8,9 @@
  * Every request other than GET has the content type `application/json`, except for file imports. Mutations without a
  * result return `{}`.
  */
+
 import type { UserPermissions } from '../../../common/security/user-permissions.ts';
+import type { FilterFailures } from '../../inspect/search/filter-failures.ts';
 
 /** The body of every response with a status of 400 or above. */
 export interface ErrorResponse {
@@ -350,6 +352,9 @@ export type RecordsEvent =
       readonly scannedBytes: number;
       /** The maximum number of offsets that the search will scan; null for a live view. */
       readonly totalRecords: number | null;
+      readonly filterFailures?: FilterFailures | undefined;
+      /** The `from` that resumes a live view after the records so far. */
+      readonly resumeFrom?: string | undefined;
     }
   | {
       readonly type: 'end';

@@ -130,6 +130,46 @@ test('a missing field or a type mismatch does not match', () => {
   check({ 'value.a == 1': false, 'size(value) == 2': true }, { value: Buffer.from([0xff, 0]) });
 });
 
+test('a filter says why it cannot be evaluated, unless a field is merely missing or null', () => {
+  const reasonOf = (text: string, value: string | null) => {
+    let reason: string | undefined;
+    const record = { ...RECORD, value: value === null ? null : Buffer.from(value) };
+    assert.equal(
+      compileFieldFilter(text).matches(record, (each) => (reason = each)),
+      false,
+      text,
+    );
+    return reason;
+  };
+  for (const [text, field, why] of [
+    ['a > 1000', '"1500,50"', /^cannot compare the text "1500,50" with the number 1000$/],
+    ['other > 1 || a > 1', '"x"', /^cannot compare the text "x"/],
+    ['a > 1 || other > 1', '"x"', /^cannot compare the text "x"/],
+    [
+      'timestamp(a) > timestamp',
+      '1767866400000',
+      /^timestamp\(\) does not take the number 1767866400000.*milliseconds/,
+    ],
+    ['timestamp - a > duration("1h")', '1767866400000', /^cannot calculate the timestamp .* - the number/],
+    ['a.getHours() == 1', '"noon"', /^getHours\(\) does not take the text "noon"/],
+    ['a.getHours("UTC") == 1', '"noon"', /^getHours\(\) does not take the text "noon"/],
+    ['a.matches("1")', '1', /^matches\(\) does not take the number 1/],
+    ['a.startsWith("1")', '1', /startsWith/],
+    ['1 in a', '1', /not a list/],
+    ['a.exists(x, x > 1)', '7', /./],
+    ['int(a) == 1', '"x"', /int/],
+    ['value.a', '"yes"', /neither true nor false/],
+    ['value.a && true', '"yes"', /bool/],
+  ] as const) {
+    assert.match(reasonOf(text, `{"a":${field}}`) ?? '', why, text);
+    for (const value of ['{}', '{"a":null}', '[1]', 'text', null])
+      assert.equal(reasonOf(text, value), undefined, `${text} on ${value}`);
+  }
+  for (const text of ['a[3] == 1', 'a[0].b == 1', 'has(a[0].b)', 'a[0] == "x"'])
+    assert.equal(reasonOf(text, '{"a":[1]}'), undefined, text);
+  check({ 'timestamp(int(at / 1000)) == timestamp': true }, { value: Buffer.from('{"at":1772366400123}') });
+});
+
 test('an invalid expression is reported with the error position', () => {
   const cases: [string, RegExp, RegExp?][] = [
     ['value.a = 1', /column 9 \("= 1"\)/],

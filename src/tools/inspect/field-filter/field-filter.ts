@@ -24,10 +24,10 @@ export interface FieldFilter {
   /** Whether the expression reads this part of a record. Unused parts need not be decoded. */
   uses(variable: Variable): boolean;
   /**
-   * Returns false if a field is missing or has the wrong type. Throws INVALID_ARGUMENT if evaluation exceeds its cost
-   * limit.
+   * Returns false if the expression cannot be evaluated, and then calls `onFailure`, unless a field is merely missing or null.
+   * Throws INVALID_ARGUMENT if evaluation exceeds its cost limit.
    */
-  matches(record: FilteredRecord): boolean;
+  matches(record: FilteredRecord, onFailure?: (reason: string) => void): boolean;
 }
 
 /** Throws INVALID_ARGUMENT with the position of the error. */
@@ -36,11 +36,15 @@ export function compileFieldFilter(expression: string): FieldFilter {
   const used = VARIABLES.filter((name) => condition.variables.has(name));
   return {
     uses: (variable) => used.includes(variable),
-    matches(record) {
+    matches(record, onFailure) {
       const variables: Record<string, unknown> = {};
       for (const name of used) variables[name] = READERS[name](record);
-      // Treat evaluation errors as non-matches, because a topic can hold records of many shapes.
-      return condition.evaluate(variables) === true;
+      const result = condition.evaluate(variables);
+      if (typeof result === 'boolean') return result;
+      // The search goes on, because a topic can hold records of many shapes.
+      const reason = onFailure && condition.reasonFor(result);
+      if (reason !== undefined) onFailure?.(reason);
+      return false;
     },
   };
 }

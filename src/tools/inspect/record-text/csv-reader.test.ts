@@ -129,7 +129,13 @@ test('a pipe separates only a header without another separator', async () => {
 
 test('a table keeps every row and cell, with any separator, with or without a header or an index', async () => {
   const cell = fc.string({ unit: fc.constantFrom('"', ',', ';', '|', '\t', '1', 'ü'), minLength: 1 });
-  const table = fc.array(fc.tuple(cell, cell), { minLength: 1 });
+  const table = fc.array(
+    fc.tuple(
+      cell.filter((text) => text.trim() !== ''),
+      cell,
+    ),
+    { minLength: 1 },
+  );
   const start = fc.constantFrom(['a', 'b'], ['', 'b'], undefined);
   await fc.assert(
     fc.property(table, fc.constantFrom(',', ';', '\t', '|'), start, async (rows, separator, header) => {

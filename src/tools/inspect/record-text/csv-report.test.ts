@@ -15,14 +15,16 @@ function record(value: string | null, key = 'k'): ConsumedRecord {
 const row = (columns: string, value: string | null, key?: string) =>
   new CsvReport(columns).line(record(value, key)).slice(0, -2);
 
-test('a report has one column per field, titled as the user wrote it', () => {
+test('a report has one column per field, titled without brackets', () => {
   const columns = `partition,offset,timestamp,key.id, total,value.to.name,value["a,b"],value['c.d'],Order ID,items,headers.trace`;
   const value = '{"total":19.90,"to":{"name":"Ann, B"},"a,b":true,"c.d":null,"Order ID":"x","items":[1.0]}';
   assert.equal(
     row(columns, value, '{"id":5}'),
     '1,7,1970-01-01T00:00:00.000Z,5,19.90,"Ann, B",true,,x,[1.0],base64:/w==',
   );
-  assert.equal(new CsvReport('key, total,value["a,b"],=1').header, `\ufeffkey,total,"value[""a,b""]",'=1\r\n`);
+  assert.equal(new CsvReport('key, total,value["a,b"],=1').header, `\ufeffkey,total,"a,b",'=1\r\n`);
+  const names = `value["Kunden-Nr."],value.to['a b'],headers["trace-id"],value["=1"],key,value['key']`;
+  assert.equal(new CsvReport(names).header, "\ufeffKunden-Nr.,to.a b,headers.trace-id,'=1,key,value['key']\r\n");
 });
 
 test('a record without the field has an empty cell, and fields that never occur are known', () => {

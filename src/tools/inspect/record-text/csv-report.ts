@@ -9,6 +9,7 @@ import {
   parseExactJson,
   stringifyExactJson,
 } from '../../../common/schemas/exact-json.ts';
+import { plainName } from '../search/field-names.ts';
 import { VARIABLES } from '../search/full-fields.ts';
 import { csvRow, isChangedBySpreadsheets, timeCell } from './csv-line.ts';
 
@@ -39,7 +40,11 @@ export class CsvReport {
   constructor(list: string) {
     this.#columns = parseColumns(list);
     this.#unseen = new Set(this.#columns);
-    this.header = `\ufeff${csvRow(this.#columns.map(({ title }) => cellOf(title)))}`;
+    const names = this.#columns.map(({ title }) => plainName(title));
+    // `value["key"]` next to `key` keeps its brackets.
+    const isUnique = (name: string): boolean => names.indexOf(name) === names.lastIndexOf(name);
+    const titles = names.map((name, at) => (isUnique(name) ? name : this.#columns[at]!.title));
+    this.header = `\ufeff${csvRow(titles.map(cellOf))}`;
   }
 
   /** The columns that no record so far has had. */

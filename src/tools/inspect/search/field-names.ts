@@ -36,6 +36,19 @@ export function fieldsByPath(record: ParsedRecord): Map<string, JsonValue> {
   return fields;
 }
 
+/** A path for people to read: `value["Order ID"]` becomes `Order ID`. A path without brackets stays as it is. */
+export function plainName(path: string): string {
+  const plain = path.replace(new RegExp(String.raw`\[(${STRING})\]`, 'g'), (step, quoted: string) => {
+    try {
+      return `.${quoted.startsWith('"') ? JSON.parse(quoted) : quoted.slice(1, -1)}`;
+    } catch {
+      // A URL can contain an invalid escape.
+      return step;
+    }
+  });
+  return plain === path ? path : plain.replace(/^value\./, '').trim() || path;
+}
+
 /** Formats the first few names for a message. */
 export function listFields(names: readonly string[]): string {
   return [...names.slice(0, MAX_LISTED_FIELDS), ...(names.length > MAX_LISTED_FIELDS ? ['…'] : [])].join(', ');

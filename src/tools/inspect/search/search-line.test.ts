@@ -58,6 +58,9 @@ test('search text such as field=value yields a suggested filter condition', () =
   for (const text of ['orderId=5', 'orderId:5', 'orderId: 5']) assert.equal(intendedCondition(text), 'orderId == 5');
   assert.equal(intendedCondition('user.name=Ann Lee'), 'user.name == "Ann Lee"');
   assert.equal(intendedCondition('zip:01234'), 'zip == "01234"');
-  for (const text of ['lamp', 'https://example.com', 'dG9rZW4==', 'a='])
+  assert.equal(intendedCondition('Kunden-Nr. == "004242"'), 'value["Kunden-Nr."] == "004242"');
+  assert.equal(intendedCondition('value.Kunden-Nr.=004242'), 'value["Kunden-Nr."] == "004242"');
+  assert.equal(intendedCondition('Preis (€) >= 9.5'), 'value["Preis (€)"] >= 9.5');
+  for (const text of ['lamp', 'https://example.com/?a=b', 'https://example.com', 'dG9rZW4==', 'a='])
     assert.equal(intendedCondition(text), undefined);
 });

@@ -67,17 +67,23 @@ export function formatSearchLine(query: Partial<SearchParameters>): string {
 /** Unlike `FIELD`, this allows hyphens, which a condition would parse as subtraction. */
 const LOOSE_FIELD = String.raw`${NAME}(?:[.-][\p{L}\p{M}\p{N}_]+|\[\d+\])*`;
 const FIELD_AND_VALUE = new RegExp(String.raw`^(${LOOSE_FIELD})\s*([=!<>]=|[=:<>])\s*(?![=\s]|//)(.+)$`, 'u');
+/** A spreadsheet's column can have any name, such as `Kunden-Nr.` or `Price (net)`. */
+const COLUMN_AND_VALUE = /^(?:value\.)?([\p{L}\p{N}_#%][^=!<>:"'[\]]*)([=!<>]=|[=<>])\s*(?![=\s])(.+)$/u;
 const LITERAL = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?|true|false|null|"(?:[^"\\]|\\.)*"|'[^'\\]*')$/;
 
-/** The condition that a text such as `order=7`, `total>97` or `user-id == 5` probably means. */
+/** The condition that a text such as `order=7`, `total>97` or `Order ID == 5` probably means. */
 export function intendedCondition(text: string): string | undefined {
-  const [, field = '', operator = '', value] = FIELD_AND_VALUE.exec(text) ?? [];
+  const asPath = FIELD_AND_VALUE.exec(text);
+  const [, field = '', operator = '', value] = asPath ?? COLUMN_AND_VALUE.exec(text) ?? [];
   if (value === undefined) return undefined;
-  const isRooted = VARIABLES.some((name) => field.startsWith(`${name}.`));
-  const path = field.includes('-')
-    ? `${isRooted ? '' : 'value.'}${field}`.replace(/\.([^.[]+)/g, (_, name) => stepTo(name))
-    : field;
+  const path = asPath === null ? `value${stepTo(field.trim())}` : pathOf(field);
   return `${path} ${'=:'.includes(operator) ? '==' : operator} ${LITERAL.test(value) ? value : JSON.stringify(value)}`;
+}
+
+function pathOf(field: string): string {
+  if (!field.includes('-')) return field;
+  const isRooted = VARIABLES.some((name) => field.startsWith(`${name}.`));
+  return `${isRooted ? '' : 'value.'}${field}`.replace(/\.([^.[]+)/g, (_, name) => stepTo(name));
 }
 
 /**

@@ -44,7 +44,7 @@ export async function consumeRecords(topics: readonly string[], options: Consume
   } catch (error) {
     ignoreClosedOutput(error);
   }
-  printer.explainIfEmpty();
+  printer.explainResult();
   if (options.formatter === undefined) printMessage(formatCounted(printer.count, 'record'));
 }
 

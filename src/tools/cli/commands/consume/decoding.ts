@@ -10,6 +10,7 @@ import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { partitionName } from '../../../../common/base/units.ts';
 import { SCHEMA_ID_HEADERS } from '../../../../common/schemas/framing.ts';
 import { compileFieldFilter, type FieldFilter } from '../../../inspect/field-filter/field-filter.ts';
+import { addFailures, type FilterFailures } from '../../../inspect/search/filter-failures.ts';
 import { parseSearchLine, type SearchParameters } from '../../../inspect/search/search-line.ts';
 import { compileTextFilter, type TextFilter } from '../../../inspect/search/text-filter.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
@@ -42,6 +43,7 @@ const SCHEMA_HEADERS: readonly string[] = Object.values(SCHEMA_ID_HEADERS);
 
 export class Decoding {
   readonly sample: FieldSample = new FieldSample();
+  failures: FilterFailures | undefined;
   readonly #options: DecodingOptions;
   readonly #output: DecodedOutput;
   readonly #search: SearchParameters;
@@ -127,7 +129,10 @@ export class Decoding {
     if (this.#filters.length > 0) {
       const filtered = { ...record, key: newKey ?? record.key, value: newValue ?? record.value };
       this.sample.add(filtered);
-      if (!this.#filters.every((filter) => filter.matches(filtered))) return undefined;
+      const onFailure = (reason: string): void => {
+        this.failures = addFailures(this.failures, { records: 1, first: `${placeOf(record)}: ${reason}` });
+      };
+      if (!this.#filters.every((filter) => filter.matches(filtered, onFailure))) return undefined;
     }
     if ((key === undefined && value === undefined) || this.#options.decode === false) return record;
     if (this.#output === 'off') return { ...record, json };
@@ -150,8 +155,7 @@ export class Decoding {
     if (part?.kind !== 'failed') return;
     const { registryError, reason } = part;
     if (registryError === undefined) {
-      const place = `${partitionName(record.topic, record.partition)} at offset ${record.offset}`;
-      printMessage(visibleText(`cannot decode the ${name} of ${place}: ${reason}`));
+      printMessage(visibleText(`cannot decode the ${name} of ${placeOf(record)}: ${reason}`));
       return;
     }
     // Without a registry, a key that looks like it starts with a schema ID is probably just a binary number.
@@ -163,4 +167,8 @@ export class Decoding {
     this.#reportedRegistry = registryError.code;
     printMessage(visibleText(`records are not decoded: ${registryError.message}. ${registryError.remedy ?? ''}`));
   }
+}
+
+function placeOf({ topic, partition, offset }: ConsumedRecord): string {
+  return `${partitionName(topic, partition)} at offset ${offset}`;
 }

@@ -75,7 +75,7 @@ function noteEnd(source: PrintedSource, options: ConsumeOptions, printer: Record
     timer = systemClock.after(END_CHECK_INTERVAL_MS, () => {
       const status = source.status();
       if (printer.count > countBefore || status.state !== 'at-end') return checkLater(printer.count);
-      printer.explainIfEmpty();
+      printer.explainResult();
       const hidden = describeHiddenRecords(status);
       if (hidden !== undefined) return printMessage(`${hidden}; waiting`);
       const advice = (countBefore === 0 && howToReadEarlier(options)) || '--exit stops here.';

@@ -8,6 +8,7 @@ import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { CSV_HEADER } from '../../../inspect/record-text/csv-line.ts';
 import { CsvReport } from '../../../inspect/record-text/csv-report.ts';
 import { readableJson } from '../../../inspect/record-text/json-escapes.ts';
+import { describeFailures } from '../../../inspect/search/filter-failures.ts';
 import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { recordFilter } from '../../input/record-filter.ts';
 import { printMessage, printWarning } from '../../output/output.ts';
@@ -34,6 +35,7 @@ export class RecordPrinter implements AsyncDisposable {
   #ambiguousNulls: readonly ('key' | 'value')[];
   /** Waits for the first record or a successful end, so that a failed command does not replace the output file. */
   #header: Buffer | undefined;
+  #reportedFailures = 0;
   readonly #report: CsvReport | undefined;
   readonly #options: ConsumeOptions;
   readonly #showsCharacters: boolean;
@@ -101,8 +103,13 @@ export class RecordPrinter implements AsyncDisposable {
     );
   }
 
-  /** Prints its notes at most once. */
-  explainIfEmpty(): void {
+  /** Says what the filter could not evaluate, and why nothing was printed. It does not repeat itself. */
+  explainResult(): void {
+    const failures = this.#decoding?.failures;
+    if (failures !== undefined && failures.records > this.#reportedFailures) {
+      this.#reportedFailures = failures.records;
+      printWarning(visibleText(`the filter ${describeFailures(failures)}`));
+    }
     if (this.count > 0 || this.#hasExplained) return;
     // Before any record has arrived, there is nothing to compare the fields with.
     this.#hasExplained = this.#searched > 0;

@@ -30,10 +30,10 @@ export class OversizedLines {
     const unnamed = this.#count - this.#first.length;
     const more = unnamed === 0 ? '' : ` and ${formatCount(unnamed)} more`;
     const lines = `${this.#first.map(({ location }) => location).join(', ')}${more}`;
-    const message = isTooLarge(failure)
+    const known = failure instanceof SluiceError ? failure : undefined;
+    const message = isTooLarge(known?.code === 'TRANSACTION_ABORTED' ? known.cause : failure)
       ? `${lines}: ${messageOf(failure)}`
       : `${messageOf(failure)}; rejected as too large: ${lines}`;
-    const known = failure instanceof SluiceError ? failure : undefined;
     return new SluiceError(known?.code ?? 'UNEXPECTED', message, { remedy: known?.remedy, cause: failure });
   }
 }

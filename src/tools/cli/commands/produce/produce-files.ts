@@ -111,17 +111,19 @@ export async function produceFiles(topic: string, files: readonly string[], opti
   const removeSignalHandlers = onStopSignal(() => {
     interruption.abort(new SluiceError('INTERRUPTED', 'interrupted: the rest of the input was not sent'));
   });
+  const oversized = new OversizedLines();
   let sent = { records: 0, bytes: 0 };
   try {
     const reporter = options.report ? new Reporter(producer, options.json) : undefined;
     if (reporter !== undefined) onAbort(reporter.failed, () => interruption.abort(reporter.failed.reason));
     const pass = { isSending: true, types, skipsBlankLines };
     const input = untilAborted(readFiles(paths, parser, options, pass), interruption.signal);
-    const context = { producer, isTransactional, reporter, toRecord, progress };
+    const context = { producer, isTransactional, reporter, toRecord, oversized, progress };
     const send = (): ReturnType<typeof sendInput> => sendInput(input, context);
     sent = isTransactional ? await producer.transactions.run(send) : await send();
   } catch (error) {
-    const failure = isTransactional ? withAbortNotice(error) : withSentCount(error, producer.totals);
+    const explained = oversized.explain(error);
+    const failure = isTransactional ? withAbortNotice(explained) : withSentCount(explained, producer.totals);
     if (!(error instanceof OutputClosedError) || producer.totals.failedRecords > 0) throw failure;
     // The input may never end, so a closed pipe stops the command, as it stops any other.
     return printWarning(`stopped before the end of the input, because ${failure.message}`);
@@ -176,18 +178,18 @@ interface SendContext {
   readonly isTransactional: boolean;
   readonly reporter: Reporter | undefined;
   readonly toRecord: (input: InputRecord) => ProducerRecord;
+  readonly oversized: OversizedLines;
   readonly progress: Progress;
 }
 
 /** Resolves when all records are acknowledged. If one fails, waits for those before it and rejects with the first error. */
 async function sendInput(
   input: AsyncIterable<FileBatch>,
-  { producer, isTransactional, reporter, toRecord, progress }: SendContext,
+  { producer, isTransactional, reporter, toRecord, oversized, progress }: SendContext,
 ): Promise<{ readonly records: number; readonly bytes: number }> {
   let records = 0;
   let bytes = 0;
   let failure: unknown;
-  const oversized = new OversizedLines();
   // A function of its own, so that the callback does not keep the batch in memory.
   const onDelivery =
     (sequence: number, place: InputPosition): DeliveryCallback =>
@@ -221,7 +223,7 @@ async function sendInput(
   }
   const outcomes = [await settled(producer.flush()), await settled(reporter?.end())];
   failure ??= outcomes.find((outcome) => outcome !== undefined);
-  if (failure !== undefined) throw oversized.explain(failure);
+  if (failure !== undefined) throw failure;
   return { records, bytes };
 }
 

@@ -5,7 +5,8 @@
  *   first or newest first.
  * - A search with a filter, or without a limit, scans all partitions forward and returns matches as it finds them.
  * - A live view polls for new records twice a second. Without a filter, it starts with the newest page and reads only
- *   the latest records, however many were produced. With a filter, it returns only new records.
+ *   the latest records, however many were produced. With a filter, it returns only new records. Its progress
+ *   events carry the position from which another request resumes it.
  */
 import { incompleteResult, readablePartitions } from '../../../../client/admin/availability.ts';
 import { PartitionError } from '../../../../client/base/errors.ts';
@@ -17,10 +18,12 @@ import type { SluiceError } from '../../../../common/base/errors.ts';
 import { sleep } from '../../../../common/base/scheduling/waiting.ts';
 import type { Offset } from '../../../../common/base/units.ts';
 import { memoryLimits } from '../../../../server/system/process/memory-limits.ts';
+import type { FilterFailures } from '../../../inspect/search/filter-failures.ts';
 import { BatchMatcher, type MatchedBatch, type MatchOptions } from './batch-matcher.ts';
 import { type Found, PartitionScan, takeInOrder } from './partition-scan.ts';
 import { type OffsetRange, RangeReader } from './range-reader.ts';
-import { formatStart, type SearchStart } from './search-start.ts';
+import { Resumption } from './resumption.ts';
+import { formatStart, MAX_PINNED_PARTITIONS, type SearchStart } from './search-start.ts';
 
 export interface RecordSearch<T> extends MatchOptions<T> {
   readonly cluster: Cluster;
@@ -50,6 +53,8 @@ export type SearchEvent<T> =
       readonly scannedRecords: number;
       readonly scannedBytes: number;
       readonly totalRecords: number | null;
+      readonly filterFailures?: FilterFailures | undefined;
+      readonly resumeFrom?: string | undefined;
     }
   /** A corrupt batch or unavailable partitions, which the search skips. */
   | { readonly type: 'damage'; readonly error: SluiceError }
@@ -64,15 +69,12 @@ const BUFFERS_PER_WINDOW = 8;
 const ASSUMED_RECORD_BYTES = 64 * 1024;
 const PROGRESS_INTERVAL_MS = 250;
 const LIVE_INTERVAL_MS = 500;
+/** A proxy closes a response that stays silent. nginx does so after 60 s by default. */
+const HEARTBEAT_INTERVAL_MS = 10_000;
 /** A new partition is read from its start, so finding it a little later misses nothing. */
 const POLLS_PER_METADATA = 6;
 /** The maximum number of records per partition that an unfiltered live view returns per poll. */
 const MAX_LIVE_RECORDS = 100;
-/**
- * The position of each partition is part of the next page's URL. Above this many partitions, the URL omits those that
- * have not advanced.
- */
-const MAX_PINNED_PARTITIONS = 500;
 
 /** Skips unavailable partitions. Throws if all partitions are unavailable or the topic cannot be read. */
 export async function* searchRecords<T>(wanted: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {
@@ -87,7 +89,7 @@ export async function* searchRecords<T>(wanted: RecordSearch<T>): AsyncGenerator
   }
   const search = { ...wanted, partitions: results.map(({ partition }) => partition) };
   await using reader = new RangeReader(search);
-  yield* new SearchRun(search, reader, await openScans(search)).events(partitions.length);
+  yield* new SearchRun(search, reader, await openScans(search)).events(partitions);
 }
 
 interface ScannedBatch<T> {
@@ -108,7 +110,7 @@ class SearchRun<T> {
   readonly #windowBytes = BUFFERS_PER_WINDOW * memoryLimits().searchBufferBytes;
   #scannedRecords = 0;
   #scannedBytes = 0;
-  #nextProgressMs: number;
+  #lastProgressMs: number;
   #recordsLeft: number;
 
   constructor(search: RecordSearch<T>, reader: RangeReader, scans: readonly PartitionScan<T>[]) {
@@ -118,17 +120,18 @@ class SearchRun<T> {
     this.#totalRecords = scans.reduce((sum, { remaining }) => sum + remaining, 0);
     this.#takesAll = search.filter.isEmpty && !search.decoder?.hasFilter;
     this.#recordsLeft = search.limit;
-    this.#nextProgressMs = search.clock.monotonicMs() + PROGRESS_INTERVAL_MS;
+    this.#lastProgressMs = search.clock.monotonicMs();
   }
 
   /** `wantedPartitions` includes the unavailable ones, which have no scan. */
-  async *events(wantedPartitions: number): AsyncGenerator<SearchEvent<T>, void, void> {
+  async *events(wantedPartitions: readonly number[]): AsyncGenerator<SearchEvent<T>, void, void> {
     const { start, limit, isLive } = this.#search;
     const isSorted = start.base.at === 'newest' || (this.#takesAll && limit <= MAX_SORTED_RECORDS);
-    if (!isLive || this.#takesAll) yield* isSorted ? this.#readPages() : this.#readForward();
+    const isResumed = isLive && start.base.at !== 'newest' && start.continued.size > 0;
+    if (!isLive || (this.#takesAll && !isResumed)) yield* isSorted ? this.#readPages() : this.#readForward();
+    if (isLive) return yield* this.#follow(wantedPartitions, isResumed);
     yield this.#progress();
-    if (isLive) yield* this.#follow(wantedPartitions);
-    else yield { type: 'end', next: this.#nextPage() };
+    yield { type: 'end', next: this.#nextPage() };
   }
 
   async *#readPages(): AsyncGenerator<SearchEvent<T>, void, void> {
@@ -189,15 +192,20 @@ class SearchRun<T> {
     for (const scan of this.#scans) scan.position = scan.end;
   }
 
-  async *#follow(firstNewPartition: number): AsyncGenerator<SearchEvent<T>, void, void> {
-    const { cluster, topic, clock, signal, isWholeTopic } = this.#search;
-    const positions = new Map(this.#scans.map(({ partition, end }) => [partition, end]));
+  /** Ends when a partition that was unavailable at the start is back, so that the caller resumes with that partition. */
+  async *#follow(wantedPartitions: readonly number[], isResumed: boolean): AsyncGenerator<SearchEvent<T>, void, void> {
+    const { cluster, topic, clock, signal, isWholeTopic, start } = this.#search;
+    const positions = new Map(this.#scans.map((scan) => [scan.partition, isResumed ? scan.position : scan.end]));
+    const unavailable = wantedPartitions.filter((partition) => !positions.has(partition));
+    const resumption = new Resumption(isResumed ? start : undefined, positions, unavailable, clock.wallMs());
+    yield this.#progress(resumption.formatStart(positions));
     for (let polls = 1; ; polls++) {
       await sleep(clock, LIVE_INTERVAL_MS, { signals: [signal] });
-      if (isWholeTopic && polls % POLLS_PER_METADATA === 0) {
+      if ((isWholeTopic || unavailable.length > 0) && polls % POLLS_PER_METADATA === 0) {
         await cluster.retrying(signal, () => cluster.fetchMetadata([topic]));
         const { partitions } = await cluster.topic(topic, { signal });
-        for (const { partition, leader } of partitions.slice(firstNewPartition))
+        if (unavailable.some((partition) => (partitions[partition]?.leader ?? -1) >= 0)) return;
+        for (const { partition, leader } of isWholeTopic ? partitions.slice(wantedPartitions.length) : [])
           if (leader >= 0 && !positions.has(partition)) positions.set(partition, 0);
       }
       const requests = [...positions.keys()].map((partition) => ({ topic, partition, at: 'latest' as const }));
@@ -209,12 +217,15 @@ class SearchRun<T> {
         this.#scannedRecords += Math.max(0, from - next);
         positions.set(partition, end);
       }
-      if (ranges.length === 0) continue;
+      if (ranges.length === 0) {
+        if (clock.monotonicMs() >= this.#lastProgressMs + HEARTBEAT_INTERVAL_MS) yield this.#progress();
+        continue;
+      }
       for await (const each of this.#scan(ranges)) {
         if (each.type !== 'batch') yield each;
         else if (each.found.length > 0) yield { type: 'records', records: each.found.map(({ item }) => item) };
       }
-      yield this.#progress();
+      yield this.#progress(resumption.formatStart(positions));
     }
   }
 
@@ -271,18 +282,20 @@ class SearchRun<T> {
   }
 
   #isProgressDue(): boolean {
-    return this.#search.clock.monotonicMs() >= this.#nextProgressMs;
+    return this.#search.clock.monotonicMs() >= this.#lastProgressMs + PROGRESS_INTERVAL_MS;
   }
 
-  #progress(): SearchEvent<T> {
+  #progress(resumeFrom?: string): SearchEvent<T> {
     const { isLive } = this.#search;
-    this.#nextProgressMs = this.#search.clock.monotonicMs() + PROGRESS_INTERVAL_MS;
+    this.#lastProgressMs = this.#search.clock.monotonicMs();
     return {
       type: 'progress',
       // A backward scan rereads the matches that did not fit on a page, so cap the count.
       scannedRecords: isLive ? this.#scannedRecords : Math.min(this.#scannedRecords, this.#totalRecords),
       scannedBytes: this.#scannedBytes,
       totalRecords: isLive ? null : this.#totalRecords,
+      filterFailures: this.#search.decoder?.failures,
+      resumeFrom,
     };
   }
 

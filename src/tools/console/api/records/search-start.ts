@@ -13,6 +13,12 @@ export interface SearchStart {
   readonly continued: ReadonlyMap<number, Offset>;
 }
 
+/**
+ * The position of each partition is part of the next request's URL. Above this many partitions, the URL omits those that
+ * have not advanced.
+ */
+export const MAX_PINNED_PARTITIONS = 500;
+
 const FORMAT = /^(?:(oldest|newest)|(offset|time):(\d{1,15}))((?:~\d{1,9}\.\d{1,16})*)$/;
 
 /** Parses `oldest`, `newest`, `offset:N`, `time:MS`, and the result of `formatStart`. Throws INVALID_ARGUMENT. */

@@ -18,7 +18,16 @@ import type { SchemaExample } from '../api-types.ts';
 import { AnySchemas, type MessageLookup } from './any-schemas.ts';
 import { type ChosenPart, decodeAs } from './chosen-decoders.ts';
 import { exampleValue } from './example-value.ts';
-import type { DecodedParts, DecodeJob, Job, Lookup, Part, SchemaJob, SentRecord } from './worker-messages.ts';
+import type {
+  DecodedParts,
+  DecodeJob,
+  DecodeResult,
+  Job,
+  Lookup,
+  Part,
+  SchemaJob,
+  SentRecord,
+} from './worker-messages.ts';
 
 /** User-selected decoders produce no schema information. */
 type Content = DecodedPart | (ChosenPart & Partial<Record<'id' | 'guid' | 'name' | 'registryError', undefined>>);
@@ -64,7 +73,7 @@ function cached<Value>(cache: BoundedMap<string, Value>, key: string, create: ()
   return value;
 }
 
-async function decode(job: DecodeJob): Promise<(DecodedParts | null)[]> {
+async function decode(job: DecodeJob): Promise<DecodeResult[]> {
   const { scope, topic, hasRegistry, files, filter: expression, texts, chosen, maxChars, needsRegistry } = job;
   const filter =
     expression === undefined ? undefined : cached(filters, expression, () => compileFieldFilter(expression));
@@ -81,7 +90,7 @@ async function decode(job: DecodeJob): Promise<(DecodedParts | null)[]> {
     return false;
   };
   const hasTexts = compileTextFilter(texts ?? {});
-  const results: (DecodedParts | null)[] = [];
+  const results: DecodeResult[] = [];
   let chars = 0;
   for (const sent of job.records) {
     const record = withBuffers(sent);
@@ -103,10 +112,15 @@ async function decode(job: DecodeJob): Promise<(DecodedParts | null)[]> {
       return content?.kind === 'decoded' ? content : undefined;
     };
     const [key, value] = [jsonOf('key'), jsonOf('value')];
-    const isMatch =
-      hasTexts(record, { key: key?.json, value: value?.json }) &&
-      (filter?.matches({ ...record, key: key ?? record.key, value: value ?? record.value }) ?? true);
-    results.push(isMatch ? { key: shown(decoded.key, maxChars), value: shown(decoded.value, maxChars) } : null);
+    const hasText = hasTexts(record, { key: key?.json, value: value?.json });
+    // A value that cannot be decoded seems to lack every field.
+    let failure =
+      hasText && filter?.uses('value') && decoded.value?.kind === 'failed'
+        ? `its value cannot be decoded: ${decoded.value.reason}`
+        : null;
+    const filtered = { ...record, key: key ?? record.key, value: value ?? record.value };
+    const isMatch = hasText && (filter?.matches(filtered, (reason) => (failure ??= reason)) ?? true);
+    results.push(isMatch ? { key: shown(decoded.key, maxChars), value: shown(decoded.value, maxChars) } : failure);
     if (isMatch) chars += Math.min(maxChars, key?.json.length ?? 0) + Math.min(maxChars, value?.json.length ?? 0);
     // The console resubmits the remaining records in another job.
     if (chars > MAX_RESULT_CHARS) break;

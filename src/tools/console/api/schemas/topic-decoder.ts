@@ -6,10 +6,11 @@ import { isDecodedInternalTopic } from '../../../../client/schemas/internal-topi
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { RecordCursor } from '../../../../common/records/record-cursor.ts';
 import { SCHEMA_ID_HEADERS } from '../../../../common/schemas/framing.ts';
+import { addFailures, type FilterFailures } from '../../../inspect/search/filter-failures.ts';
 import { compileTextFilter, type TextFilter } from '../../../inspect/search/text-filter.ts';
 import type { DecodedData } from '../api-types.ts';
 import type { UserSchemas } from './user-schemas.ts';
-import type { DecodedParts, DecodeSettings, Part, SentRecord } from './worker-messages.ts';
+import type { DecodedParts, DecodeResult, DecodeSettings, Part, SentRecord } from './worker-messages.ts';
 
 export type Decoded = Readonly<Partial<Record<Part, DecodedData>>>;
 
@@ -27,6 +28,7 @@ const NOT_DECODED: Decoded = {};
 const HEADER_LENGTHS: readonly number[] = Object.values(SCHEMA_ID_HEADERS).map((name) => name.length);
 
 export class TopicDecoder {
+  failures: FilterFailures | undefined;
   readonly #schemas: UserSchemas;
   readonly #options: TopicDecoderOptions;
   readonly #hasTexts: TextFilter;
@@ -80,7 +82,13 @@ export class TopicDecoder {
     const results: (Decoded | null)[] = [];
     let matches = 0;
     while (results.length < records.length && matches < max) {
-      for (const parts of await this.#decodeSome(nextJob(records, results.length))) {
+      for (const result of await this.#decodeSome(nextJob(records, results.length))) {
+        if (typeof result === 'string') {
+          const { partition, offset } = records[results.length]!;
+          const first = `offset ${offset} of partition ${partition}: ${result}`;
+          this.failures = addFailures(this.failures, { records: 1, first });
+        }
+        const parts = typeof result === 'string' ? null : result;
         results.push(parts && (await this.#withSubjects(parts)));
         if (parts !== null) matches++;
       }
@@ -88,7 +96,7 @@ export class TopicDecoder {
     return results;
   }
 
-  async #decodeSome(records: readonly BufferedRecord[]): Promise<(DecodedParts | null)[]> {
+  async #decodeSome(records: readonly BufferedRecord[]): Promise<DecodeResult[]> {
     const { texts, needsRegistry } = this.#options;
     if (
       !this.hasFilter &&
@@ -116,7 +124,7 @@ export class TopicDecoder {
     return bytes[0]! <= MAX_MAGIC || record.headers.some(({ key }) => key === SCHEMA_ID_HEADERS[part]);
   }
 
-  #runJob(records: readonly BufferedRecord[]): Promise<(DecodedParts | null)[]> {
+  #runJob(records: readonly BufferedRecord[]): Promise<DecodeResult[]> {
     const { signal, ...settings } = this.#options;
     const { scope } = this.#schemas;
     const files = this.#schemas.filesOf(settings.topic);

@@ -11,8 +11,7 @@ export type Part = 'key' | 'value';
 export type TopicFiles = Readonly<Partial<Record<Part, FileSchema>>>;
 
 export interface Jobs {
-  /** The result is null for a record that does not match. */
-  readonly decode: { readonly input: DecodeJob; readonly output: (DecodedParts | null)[] };
+  readonly decode: { readonly input: DecodeJob; readonly output: DecodeResult[] };
   readonly encode: { readonly input: SchemaJob & { readonly json: string }; readonly output: Uint8Array };
   readonly example: { readonly input: SchemaJob; readonly output: SchemaExample };
   readonly compare: {
@@ -53,6 +52,9 @@ export interface SentRecord {
   readonly value: Uint8Array | null;
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
 }
+
+/** Null for a record that does not match, and the reason for one on which the filter cannot be evaluated. */
+export type DecodeResult = DecodedParts | null | string;
 
 /** A worker leaves subject and version null. */
 export type DecodedParts = Readonly<Partial<Record<Part, WorkerData>>>;

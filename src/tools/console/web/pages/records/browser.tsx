@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { describeFailures } from '../../../../inspect/search/filter-failures.ts';
 import { formatSearchLine } from '../../../../inspect/search/search-line.ts';
 import type { PartitionDetails } from '../../../api/api-types.ts';
 import { location, setQuery } from '../../browser/location.ts';
@@ -9,6 +10,7 @@ import { Empty, ErrorMessage, Message, Progress } from '../../components/message
 import { formatBytes, formatCount, plural } from '../../model/format.ts';
 import { outsideLogNotes } from '../../model/log-bounds.ts';
 import type { Query } from '../../model/url.ts';
+import { visibleLine } from '../../model/visible-text.ts';
 import { DeadLetterNote } from './dead-letter-note.tsx';
 import { RecordDetail } from './detail.tsx';
 import { ConditionHint, FieldHint, Interpretation } from './field-hint.tsx';
@@ -33,7 +35,8 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
   };
   const searchQuery = recordsQuery(query);
   const search = useRecordSearch(topic, searchQuery, { run: `${runs} ${query['live'] === '1' ? 0 : changes.value}` });
-  const { records, status, error, scannedRecords } = search.state.value;
+  const { records, status, error, scannedRecords, filterFailures, hasSeveralPages } = search.state.value;
+  const retry = search.isLive ? () => void search.read() : repeat;
   const { record: open, filter, text } = query;
   useEffect(() => {
     const isOnlyMatch = status === 'ended' && records.length === 1 && formatSearchLine(query) !== '';
@@ -44,12 +47,17 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
     <div class="records">
       <SearchForm query={query} partitions={partitions.length} onSearch={onSearch} />
       <div class="toolbar search-status">
-        <Status search={search} onRepeat={repeat} />
+        <Status search={search} onRepeat={retry} />
         <ViewOptions topic={topic} query={query} records={records} />
       </div>
       <StartNotes query={searchQuery} partitions={partitions} />
       <DeadLetterNote topic={topic} records={records} />
-      {error !== undefined && <ErrorMessage error={error} onRetry={repeat} />}
+      {error !== undefined && <ErrorMessage error={error} onRetry={retry} />}
+      {filterFailures !== undefined && (
+        <Message tone="warning">
+          <p>The filter {visibleLine(describeFailures(filterFailures, hasSeveralPages))}.</p>
+        </Message>
+      )}
       {filter && findsNothing && <FieldHint topic={topic} filter={filter} query={query} />}
       {text && !filter && findsNothing && <ConditionHint text={text} />}
       {(status !== 'running' || search.isLive) && records.length === 0 && <Interpretation line={typed} query={query} />}
@@ -102,16 +110,15 @@ function Found({ search, query }: { search: RecordSearch; query: Query }) {
 
 /** Shows the search progress and the stop button. */
 function Status({ search, onRepeat }: { search: RecordSearch; onRepeat: () => void }) {
-  const { status, records, scannedRecords, scannedBytes, totalRecords } = search.state.value;
+  const { status, records, scannedRecords, scannedBytes, totalRecords, isReconnecting } = search.state.value;
   const isRunning = status === 'running';
+  const liveStatus = isReconnecting
+    ? 'Reconnecting. Records that arrive in the meantime will be searched too.'
+    : 'Live: new records appear at the top. On a busy topic, only the newest are shown.';
   const searched = `${formatCount(scannedRecords)}${totalRecords === null ? '' : ` of ${formatCount(totalRecords)}`} searched`;
   return (
     <>
-      <span role="status">
-        {search.isLive && isRunning
-          ? 'Live: new records appear at the top. On a busy topic, only the newest are shown.'
-          : plural(records.length, 'record')}
-      </span>
+      <span role="status">{search.isLive && isRunning ? liveStatus : plural(records.length, 'record')}</span>
       <span class="quiet">
         {searched}, {formatBytes(scannedBytes)}
       </span>

@@ -1,6 +1,6 @@
 import { useLayoutEffect } from 'preact/hooks';
 import { stringifyExactJson } from '../../../../../common/schemas/exact-json.ts';
-import { fieldsIn } from '../../../../inspect/search/field-names.ts';
+import { fieldsIn, plainName } from '../../../../inspect/search/field-names.ts';
 import type { BrowsedRecord, RecordData } from '../../../api/api-types.ts';
 import { setQuery } from '../../browser/location.ts';
 import { type Column, Table } from '../../components/table.tsx';
@@ -111,7 +111,7 @@ function columnOfField(field: string): Column<BrowsedRecord> {
     const text = typeof value === 'string' ? value : stringifyExactJson(value);
     return <Preview data={{ kind: 'text', text, bytes: text.length, isTruncated: false }} />;
   };
-  return { id: field, title: visibleLine(field.replace(/^value\./, '')), render };
+  return { id: field, title: visibleLine(plainName(field).replace(/^value\./, '')), render };
 }
 
 const VALUE_COLUMN: Column<BrowsedRecord> = {

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { plainName } from '../../../../inspect/search/field-names.ts';
 import type { BrowsedRecord, ChosenDecoder } from '../../../api/api-types.ts';
 import { setQuery } from '../../browser/location.ts';
 import { commands } from '../../browser/session.ts';
@@ -83,7 +84,7 @@ function ColumnChoice({ query, records }: Omit<ViewOptionsProps, 'topic'>) {
       {names.map((name) => (
         <Check
           key={name}
-          label={<Name>{name}</Name>}
+          label={<Name>{plainName(name)}</Name>}
           isChecked={chosen.includes(name)}
           onChange={(isOn) => choose(name, isOn)}
         />
