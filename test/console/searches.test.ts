@@ -70,13 +70,13 @@ test('searches in the console', { skip }, async (context) => {
   });
 
   await context.test('a live view outlasts the timeout of the proxy', async () => {
-    const response = await fetch(`http://${nodes.address(1, 'http')}/api/topics/payments/records?live=1`);
     await send('payments', 0, { id: 'before', total: 500 });
     let requests = 0;
     page.on('request', (request) => (requests += Number(/\/api\/.*live=1/.test(request.url()))));
     await open('/topics/payments/records?live=1&filter=value.total>100');
     await page.getByText(/0 searched/).waitFor();
     // Two heartbeats of an idle view take longer than the timeout.
+    const response = await fetch(`http://${nodes.address(1, 'http')}/api/topics/payments/records?live=1&text=none`);
     let text = '';
     for await (const chunk of response.body!.pipeThrough(new TextDecoderStream())) {
       text += chunk;

@@ -3,7 +3,7 @@ import { clipText } from '../../../common/base/text/clip-text.ts';
 import { CsvRows } from '../../../common/base/text/csv-rows.ts';
 import { type CsvHeader, type CsvOptions, givenColumns, INDEX, readHeader } from './csv-header.ts';
 import { inputLimits } from './input-limits.ts';
-import { checkText, numberedLines } from './input-lines.ts';
+import { checkIsText, checkUtf8, numberedLines } from './input-lines.ts';
 import { badInput, failedRow, type InputRow } from './input-record.ts';
 
 export interface CsvReadOptions extends CsvOptions {
@@ -69,8 +69,8 @@ class CsvParser {
   add(line: Buffer, number: number): number {
     this.#batch.bytes += line.length + 1;
     const text = line.toString();
-    const isFirst = this.#header === undefined;
-    if (isFirst || text.includes('\ufffd')) checkText(line, isFirst, this.#options.terms);
+    if (this.#header === undefined) checkIsText(line, this.#options.terms);
+    if (text.includes('\ufffd')) checkUtf8(line, this.#options.terms);
     const cells = this.#csv.add(text);
     if (cells !== undefined) this.#addRow(cells, text);
     if (!this.#csv.isOpen) this.#rowLine = number + 1;

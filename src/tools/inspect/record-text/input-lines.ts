@@ -33,8 +33,13 @@ export async function* numberedLines(
   }
 }
 
-/** Throws BAD_ENCODING. The first line shows whether the file is text at all. A later record may contain NUL. */
-export function checkText(line: Buffer, isFirst: boolean, terms: InputTerms): void {
-  if (isFirst && line.includes(0)) throw notText();
+/** Throws BAD_ENCODING. Only for the first line, which shows whether the file is text. A later record may contain NUL. */
+export function checkIsText(line: Buffer, terms: InputTerms): void {
+  if (line.includes(0))
+    throw new SluiceError('BAD_ENCODING', notText().message, { remedy: `For UTF-16, ${terms.utf16}.` });
+}
+
+/** Throws BAD_ENCODING. */
+export function checkUtf8(line: Buffer, terms: InputTerms): void {
   if (!isUtf8(line)) throw badEncoding('the line is not UTF-8', line, terms.encoding);
 }

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import type { LineOptions } from '../../../server/system/files/text-source.ts';
 import { type CsvReadOptions, readCsv } from './csv-reader.ts';
 import { inputLimits } from './input-limits.ts';
-import { checkText, numberedLines } from './input-lines.ts';
+import { checkIsText, checkUtf8, numberedLines } from './input-lines.ts';
 import { badInput, failedRow, type InputRecord, type InputRow, type InputTerms } from './input-record.ts';
 import { isBlank, parseJsonRecord } from './json-record.ts';
 
@@ -54,7 +54,8 @@ async function* readLines(chunks: AsyncIterable<Buffer>, options: ReadOptions): 
   const parse = (bytes: Buffer, line: number): InputRecord | undefined => {
     if (raw !== undefined) return raw.parse(bytes);
     if (isBlank(bytes)) return undefined;
-    return format === 'json' ? parseJsonRecord(bytes, terms) : parseText(bytes, line === firstText, terms);
+    if (line === firstText) checkIsText(bytes, terms);
+    return format === 'json' ? parseJsonRecord(bytes, terms) : parseText(bytes, terms);
   };
   for await (const { firstLine, lines, tooLong } of numberedLines(chunks, { ...options, maxLineBytes })) {
     if (tooLong !== undefined) return yield batchOf([failedRow(firstLine, tooLong)], 0);
@@ -83,8 +84,8 @@ function batchOf(rows: readonly InputRow[], bytes: number): InputBatch {
   return { count: rows.length, bytes, read: (index) => rows[index]!.read(), lineOf: (index) => rows[index]!.line };
 }
 
-function parseText(line: Buffer, isFirst: boolean, terms: InputTerms): InputRecord {
-  checkText(line, isFirst, terms);
+function parseText(line: Buffer, terms: InputTerms): InputRecord {
+  checkUtf8(line, terms);
   if (!line.includes(CARRIAGE_RETURN)) return { value: line };
   throw badInput(
     'some lines of the file end with CR, and others with LF',
