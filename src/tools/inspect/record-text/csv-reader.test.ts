@@ -73,6 +73,7 @@ test('a malformed file is rejected with the line', async () => {
     ['Orders\nMarch\n\nid,name\n1,a', /^4: .*title/],
     ['Orders,,\nid,name,x\n1,a,b', /^2: .*title/],
     ['Orders\r\nid;name\r\n1;a', /^2: .*title/],
+    ['# Orders\n# March\nid|name\n1|a', /^4: .*title.*--columns to first-row/],
     ['Orders, March\nid;name\n1;a', /^2: .*title/],
     ['\n4711,lamp\n', /^2: the first row must be a header, but it begins with the number 4711/],
     ['id,name,id\n', /^1: the column "id" occurs twice/],
@@ -125,6 +126,8 @@ test('a pipe separates only a header without another separator', async () => {
   assert.deepEqual(await read('id|"a,b"\n1|x, y'), [[null, '{"id":"1","a,b":"x, y"}']]);
   assert.deepEqual(await read('a|b|c,d\n1|2,3'), [[null, '{"a|b|c":"1|2","d":"3"}']]);
   assert.deepEqual(await read('"a|b"\n1|2'), [[null, '{"a|b":"1|2"}']]);
+  assert.equal((await read('title\na | b\nc\nd | e\nf | g')).filter(Array.isArray).length, 4);
+  assert.equal((await read('genres\na|b\nc|d', { columns: 'first-row' })).filter(Array.isArray).length, 2);
 });
 
 test('a table keeps every row and cell, with any separator, with or without a header or an index', async () => {

@@ -55,6 +55,8 @@ class CsvParser {
   /** Where the names come from, for error messages. */
   #headerPlace = '';
   #isAnnounced = false;
+  /** In a file with one column, the pipes of the first row that has any, until the next row is compared with it. */
+  #firstPipes: number | 'compared' = 0;
   /** The first line of the current row. */
   #rowLine = 1;
   #batch = { rows: [] as InputRow[], bytes: 0 };
@@ -86,11 +88,25 @@ class CsvParser {
     }
     const header = this.#header;
     if (header.kind === 'objects' && cells.every((cell) => cell === '')) return;
-    if (header.kind === 'objects' && this.#csv.separator === undefined)
-      checkSingleCell(cells[0]!, lastLine, this.#headerPlace);
+    if (header.kind === 'objects' && this.#csv.separator === undefined) this.#checkSingleCell(cells[0]!, lastLine);
     checkCells(cells, header, this.#headerPlace);
     if (!this.#isAnnounced) this.#announce(header, header.allowsIndex && cells[0]!.trim() !== '');
     this.#batch.rows.push({ line: this.#rowLine, read: () => header.toRecord(cells) });
+  }
+
+  /** A title has no separator, so the rows below it would pass for one column. */
+  #checkSingleCell(cell: string, line: string): void {
+    const isQuoted = !line.startsWith(cell);
+    const message = `the row has several cells, but ${this.#headerPlace} has only one`;
+    if (!isQuoted && /[;\t]/.test(cell)) throw badInput(message, SHAPE_REMEDY);
+    if (this.#firstPipes === 'compared' || this.#options.columns !== undefined) return;
+    // Pipes also occur in text, so it takes what looks like a header and its first row.
+    const pipes = isQuoted ? 0 : cell.length - cell.replaceAll('|', '').length;
+    if (pipes > 0 && pipes === this.#firstPipes) {
+      const asText = `If the file has one column, set ${this.#options.terms.columns} to first-row.`;
+      throw badInput(message, `Delete any title above the header. ${asText}`);
+    }
+    this.#firstPipes = this.#firstPipes === 0 ? pipes : 'compared';
   }
 
   #announce({ kind, names }: CsvHeader, hasIndex: boolean): void {
@@ -139,11 +155,4 @@ function checkCells(cells: readonly string[], header: CsvHeader, headerPlace: st
 /** The first cell of a file that was appended can begin with a byte-order mark, which `trim` removes. */
 function isHeader(cells: readonly string[], { columns }: CsvHeader): boolean {
   return columns.every((name, at) => cells[at]?.trim() === name);
-}
-
-/** A title has no separator, so the rows below it would pass for one column. */
-function checkSingleCell(cell: string, line: string, headerPlace: string): void {
-  const isQuoted = !line.startsWith(cell);
-  if (isQuoted || !/[;\t]/.test(cell)) return;
-  throw badInput(`the row has several cells, but ${headerPlace} has only one`, SHAPE_REMEDY);
 }
