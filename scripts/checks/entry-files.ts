@@ -120,6 +120,6 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     record-text/csv-header record-text/csv-reader record-text/input-limits record-text/input-record record-text/until-aborted
     record-text/json-escapes record-text/json-line record-text/json-record views/group views/queue views/quotas
     views/reassignment-throughput views/reassignment-progress record-text/csv-line record-text/csv-report
-    views/transaction plans/* record-text/is-text record-text/unchecked-patterns search/*`,
+    views/transaction plans/* record-text/input-reader record-text/is-text record-text/unchecked-patterns search/*`,
   'tools/repair': `*`,
 };
