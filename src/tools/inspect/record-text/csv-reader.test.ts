@@ -73,7 +73,7 @@ test('a malformed file is rejected with the line', async () => {
     ['Orders\nMarch\n\nid,name\n1,a', /^4: .*title/],
     ['Orders,,\nid,name,x\n1,a,b', /^2: .*title/],
     ['Orders\r\nid;name\r\n1;a', /^2: .*title/],
-    ['# Orders\n# March\nid|name\n1|a', /^4: .*title.*--columns to first-row/],
+    ['# Orders\n# March\nid|name\n1|a\n', /^4: .*title.*--columns to first-row/],
     ['Orders, March\nid;name\n1;a', /^2: .*title/],
     ['\n4711,lamp\n', /^2: the first row must be a header, but it begins with the number 4711/],
     ['id,name,id\n', /^1: the column "id" occurs twice/],
