@@ -10,10 +10,10 @@ import type { RenewDelegationTokenRequest } from '../../common/protocol/apis/ren
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { INT64_MAX } from '../../common/protocol/schema.ts';
 import { tokenHmac } from '../../common/security/delegation-token.ts';
-import { formatPrincipal, type Principal } from '../../common/security/principal.ts';
+import { formatPrincipal, type Principal, userPrincipal } from '../../common/security/principal.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MetadataImage } from '../metadata/image.ts';
-import { newRecord } from '../metadata/records.ts';
+import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import type { DelegationToken } from '../metadata/security-image.ts';
 import type { Decision } from './pending-image.ts';
 
@@ -122,6 +122,14 @@ export function deleteExpiredTokens({ security }: MetadataImage, nowMs: number):
   const expired = [...security.delegationTokens.values()].filter((token) => hasExpired(token, nowMs));
   const ids = expired.slice(0, MAX_DELETIONS).map(({ tokenId }) => tokenId);
   return { records: ids.map((tokenId) => newRecord('removeDelegationToken', { tokenId })), result: ids };
+}
+
+/** Deletes the tokens that act as one of these users. Tokens that they requested for other owners stay. */
+export function revokeTokensOf({ security }: MetadataImage, users: readonly string[]): MetadataRecord[] {
+  if (users.length === 0) return [];
+  const owners = new Set(users.map((name) => formatPrincipal(userPrincipal(name))));
+  const tokens = [...security.delegationTokens.values()].filter(({ owner }) => owners.has(owner));
+  return tokens.map(({ tokenId }) => newRecord('removeDelegationToken', { tokenId }));
 }
 
 function rejected(errorCode: ErrorCode): Decision<TokenExpiry> {

@@ -13,6 +13,8 @@ import {
   hash,
   MAX_ITERATIONS,
   MIN_ITERATIONS,
+  SCRAM_MECHANISMS,
+  scramCode,
   scramKeys,
   scramMechanismOf,
 } from '../../common/security/sasl/scram-keys.ts';
@@ -21,6 +23,7 @@ import { supports } from '../metadata/metadata-version.ts';
 import { type MetadataRecord, newRecord } from '../metadata/records.ts';
 import { scramKey } from '../metadata/security-image.ts';
 import { type ApiError, levelTooLow } from './api-error.ts';
+import { revokeTokensOf } from './delegation-tokens.ts';
 import type { Decision } from './pending-image.ts';
 
 type Deletion = AlterUserScramCredentialsRequest['deletions'][number];
@@ -34,7 +37,10 @@ const DUPLICATE: ApiError = {
   errorMessage: 'A user credential cannot be altered twice in the same request',
 };
 
-/** Each user can occur only once in a request. A duplicate fails without affecting the other users. */
+/**
+ * Each user can occur only once in a request. A duplicate fails without affecting the other users. Unlike in Kafka, deleting a
+ * user's last credential also revokes its delegation tokens.
+ */
 export function alterScramCredentials(
   image: MetadataImage,
   request: AlterUserScramCredentialsRequest,
@@ -62,7 +68,19 @@ export function alterScramCredentials(
   };
   for (const each of deletions) if (!duplicates.has(each.name)) apply(each.name, deletionOf(image, each));
   for (const each of upsertions) if (!duplicates.has(each.name)) apply(each.name, credentialOf(each));
-  return { records, result: { results: [...results].map(([user, error]) => ({ user, ...(error ?? SUCCESS) })) } };
+  const deletedUsers = deletions
+    .filter((each) => results.get(each.name) === undefined && isLastCredential(image, each))
+    .map(({ name }) => name);
+  return {
+    // Tokens come first, so that a change that is stored only in part can be repeated.
+    records: [...revokeTokensOf(image, deletedUsers), ...records],
+    result: { results: [...results].map(([user, error]) => ({ user, ...(error ?? SUCCESS) })) },
+  };
+}
+
+function isLastCredential({ security }: MetadataImage, { name, mechanism }: Deletion): boolean {
+  const others = SCRAM_MECHANISMS.map(scramCode).filter((code) => code !== mechanism);
+  return !others.some((code) => security.scramCredentials.has(scramKey({ name, mechanism: code })));
 }
 
 export function alterScramCredentialsErrorResponse(
