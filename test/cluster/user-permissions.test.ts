@@ -126,7 +126,7 @@ test('user permissions can be managed and are enforced on three secured brokers'
   await context.test('creating an existing user reports that the password is replaced', async () => {
     assert.equal((await sluice.run(['users', 'create', 'twice'])).stderr, '');
     await eventually(async () => {
-      const { code, stderr } = await sluice.run(['users', 'create', 'twice']);
+      const { code, stderr } = await sluice.run(['users', 'create', 'twice', '--yes']);
       assert.equal(code, 0);
       assert.match(stderr, /twice exists, so this replaces its password for SCRAM-SHA-256/);
     });

@@ -100,6 +100,34 @@ it('revoking a token, or shortening its life, closes only the connections of tha
   for (const each of kept.connections) await each.close();
 });
 
+it('deleting the last password of a user revokes its tokens, but not those of others', async () => {
+  const admin = client.admin();
+  const credentials = [mechanism, 'SCRAM-SHA-512'].map((each) => ({ name: 'dave', mechanism: each, password }));
+  for (const each of credentials) await admin.createUsers([each]);
+  const [owned, other] = [
+    await admin.createDelegationToken({ owner: 'User:dave' }),
+    await admin.createDelegationToken(),
+  ];
+  const asToken = ({ id, hmac }: typeof owned) => as(id, { password: hmac, delegationToken: true });
+  const kept = await connectEverywhere(asToken(other));
+
+  await admin.createUsers([{ name: 'dave', password: 'rotated' }]);
+  await admin.deleteUsers([{ name: 'dave', mechanism }]);
+  assert.equal((await admin.deleteUsers([{ name: 'dave', mechanism }]))[0]!.ok, false);
+  // Each broker has seen the deletion once it knows this later token.
+  for (const each of await connectEverywhere(asToken(await admin.createDelegationToken()))) await each.close();
+  const revoked = await connectEverywhere(asToken(owned));
+
+  await admin.deleteUsers([{ name: 'dave', mechanism: 'SCRAM-SHA-512' }]);
+  await admin.createUsers([{ name: 'dave', password }]);
+  await untilClosed(revoked);
+  for (const id of IDS)
+    await assert.rejects(connectTo(nodes.address(id), asToken(owned)), { code: 'AUTHENTICATION_FAILED' });
+  assert.deepEqual(await admin.listDelegationTokens(['User:dave']), []);
+  await use(kept);
+  for (const each of kept) await each.close();
+});
+
 it('the CLI says how to cut off the old password, and lets administrators delete themselves', async () => {
   await client.admin().createUsers([{ name: 'carol', password }]);
   await client.admin().createUsers([{ name: 'carol', password, mechanism: 'SCRAM-SHA-512' }]);
@@ -111,8 +139,17 @@ it('the CLI says how to cut off the old password, and lets administrators delete
     SLUICE_SASL_USERNAME: 'carol',
     SLUICE_SASL_PASSWORD: password,
   };
-  const { stderr } = await sluice.run(['users', 'create', 'carol', '--dry-run'], { environment });
-  assert.match(stderr, /open connections keep working\. To cut those off, delete the user/);
+  const replace = ['users', 'create', 'carol'];
+  const preview = await sluice.run([...replace, '--dry-run'], { environment });
+  const refusal = await sluice.run(replace, { environment });
+  const question = await sluice.run(replace, { environment, terminal: ['stdin'], input: 'n\n' });
+  for (const { stderr } of [preview, refusal, question])
+    assert.match(stderr, /revokes nothing.*Deleting the user closes its connections/);
+  assert.deepEqual([refusal.code, refusal.stdout], [1, '']);
+  assert.match(refusal.stderr, /needs --yes; nothing was changed/);
+  assert.match(question.stderr, /Replace the password of the user carol\? \[y\/N]/);
+  await sluice.output([...replace, '--password-file', '-'], { environment, input: password });
+  await use(connections);
   assert.match(await sluice.output(['users', 'delete', 'carol'], { environment }), /SCRAM-SHA-512.*SCRAM-SHA-256/s);
   await untilClosed(connections);
 });

@@ -30,10 +30,10 @@ export async function planPassword(cluster: Cluster, credential: Credential): Pr
   const replaces = hasCredential(existing ?? [], credential);
   const warnings = existing?.map(({ mechanism: each }) =>
     each === mechanism
-      ? `The user ${name} exists, so this replaces its password for ${each}. Applications that use another password can no longer authenticate, but their open connections keep working. To cut those off, delete the user first and then create it again, which keeps its ACLs.`
+      ? `The user ${name} exists, so this replaces its password for ${each}. Applications that use another password can no longer authenticate, but this revokes nothing: open connections and delegation tokens keep working. Deleting the user closes its connections and revokes its tokens, so if the password has leaked, delete the user and create it again, which keeps its ACLs.`
       : `The password of ${name} for ${each} does not change, and still works.`,
   ) ?? [
-    `It is unknown whether the user ${name} exists. If it does, this replaces its password, and its open connections keep working unless you delete the user first.`,
+    `It is unknown whether the user ${name} exists. If it does, this replaces its password, but its open connections keep working. Deleting the user closes its connections.`,
   ];
   if (hasCredential([credential], currentCredential(cluster)))
     warnings.push(
@@ -98,6 +98,7 @@ export async function planUserDeletion(
     targets: deletedCredentials,
     consequences: [
       `Applications can no longer authenticate as ${name} with ${deletedCredentials.map(({ mechanism }) => mechanism).join(' or ')}, and those that did are disconnected.`,
+      ...(kept === undefined ? [`Any delegation tokens of ${name} are revoked.`] : []),
       ...(kept === undefined || users === undefined ? [] : [`The password for ${kept.mechanism} still works.`]),
     ],
     warnings,

@@ -26,8 +26,12 @@ export async function createUser(name: string, options: CreateUserOptions): Prom
   const password = given ?? systemRandom.bytes(RANDOM_PASSWORD_BYTES).toString('base64url');
   await using cluster = await openCluster(options, 'sluice-users');
   const plan = await planPassword(cluster, { name, mechanism });
-  const makePlan = (_: boolean, isRecheck = false) => (isRecheck ? planPassword(cluster, { name, mechanism }) : plan);
-  if (!(await approve(options, makePlan, plan.replaces ? 'terminal' : 'never', 'warn'))) return;
+  // A deployment script may set the same password on every run, but a random one locks the user's applications out.
+  const hazard = plan.replaces && given === undefined ? `the user ${name} already has a password` : undefined;
+  const makePlan = (_: boolean, isRecheck = false) =>
+    isRecheck ? planPassword(cluster, { name, mechanism }) : { ...plan, hazard };
+  const asking = given === undefined ? 'keyboard' : 'terminal';
+  if (!(await approve(options, makePlan, plan.replaces ? asking : 'never', 'warn'))) return;
   allOrThrow(await new Admin(cluster).createUsers([{ name, mechanism, password }]));
   const columns = given === undefined ? ['name', 'mechanism', 'password'] : ['name', 'mechanism'];
   printRows([{ name, mechanism, password: given === undefined ? password : null }], { json: options.json, columns });
