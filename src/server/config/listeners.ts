@@ -168,6 +168,14 @@ export function authenticatesRemoteClients(config: BrokerConfig): boolean {
   return open.length < listeners.endpoints.length && open.every(({ host }) => isLoopback(host));
 }
 
+/** Whether any client listener identifies users. The clients of a dedicated controller use its controller listeners. */
+export function authenticatesAnyClient(config: BrokerConfig): boolean {
+  const listeners = config.get('process.roles').includes('broker') ? brokerListeners(config) : parseListeners(config);
+  const identifiesUsers = (endpoint: Endpoint) =>
+    usesSasl(endpoint.protocol) || clientAuthOf(config, endpoint) !== 'none';
+  return listeners.ok && listeners.endpoints.some(identifiesUsers);
+}
+
 /** The controller listeners that other machines can reach, and that are PLAINTEXT only because the map omits them. */
 export function unmappedControllerListeners(config: BrokerConfig): readonly Endpoint[] {
   const mapped = mappedProtocols(config);

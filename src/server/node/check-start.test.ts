@@ -114,3 +114,23 @@ test('ssl.client.auth=required is rejected if it applies to no listener, and bot
   ];
   for (const options of allowed) assert.equal(refusal({ ...required, ...options }), undefined, JSON.stringify(options));
 });
+
+test('a node that authenticates clients and names super users needs an explicit authorizer.class.name', () => {
+  const named = { 'super.users': 'User:ANONYMOUS; User:admin', [MAP]: 'A:SASL_SSL,B:SSL,C:PLAINTEXT,CONTROLLER:SSL' };
+  const rejected: Record<string, string>[] = [
+    { listeners: 'A://:1' },
+    { listeners: 'A://localhost:1' },
+    { listeners: 'C://:1,A://:2' },
+    { listeners: 'B://:1', 'ssl.client.auth': 'required' },
+    { listeners: 'B://:1', 'ssl.client.auth': 'requested' },
+    { ...DEDICATED, 'ssl.client.auth': 'required' },
+  ];
+  for (const each of rejected) {
+    const options = { ...named, ...each };
+    assert.match(String(refusal(options)?.message), /every other user would have full access/, each['listeners']);
+    for (const name of ['', 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'])
+      assert.equal(refusal({ ...options, 'authorizer.class.name': name }), undefined);
+    for (const users of ['', 'User:ANONYMOUS']) assert.equal(refusal({ ...options, 'super.users': users }), undefined);
+  }
+  for (const listeners of ['B://:1', 'C://:1']) assert.equal(refusal({ ...named, listeners }), undefined);
+});

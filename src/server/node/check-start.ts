@@ -2,6 +2,7 @@
 
 import { formatEndpoint } from '../../common/base/endpoint.ts';
 import { SluiceError } from '../../common/base/errors.ts';
+import { ANONYMOUS, formatPrincipal, parseSuperUsers } from '../../common/security/principal.ts';
 import { checkAuditFile } from '../broker/audit/audit-output.ts';
 import { configuredUsers } from '../broker/authentication/first-users.ts';
 import { checkSaslSettings } from '../broker/authentication/sasl-settings.ts';
@@ -9,6 +10,7 @@ import { endpointsOf } from '../broker/served-endpoints.ts';
 import { type BrokerConfig, IMAGE_DEFAULT } from '../config/broker-config.ts';
 import { usesZooKeeper } from '../config/controller-quorum.ts';
 import {
+  authenticatesAnyClient,
   authenticatesRemoteClients,
   brokerListeners,
   missingClientAuthOptions,
@@ -48,6 +50,7 @@ export function configurationChecks(config: BrokerConfig): (() => unknown)[] {
   return [
     ...authenticationChecks(config),
     () => checkClientAuthApplies(config),
+    () => checkSuperUsersApply(config),
     () => configuredUsers(config),
     () => checkAuditFile(config),
   ];
@@ -68,6 +71,20 @@ function checkClientAuthApplies(config: BrokerConfig): void {
   );
 }
 
+const AUTHORIZER_REMEDY =
+  'Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer. To give every user full access, set the empty value: authorizer.class.name=';
+
+/** An operator who names super users expects the other users to have fewer permissions, even before the first ACL exists. */
+function checkSuperUsersApply(config: BrokerConfig): void {
+  if (config.hasExplicitValue('authorizer.class.name') || !authenticatesAnyClient(config)) return;
+  if (parseSuperUsers(config.get('super.users')).every((user) => user === formatPrincipal(ANONYMOUS))) return;
+  throw new SluiceError(
+    'INVALID_CONFIG',
+    'super.users is set, but every other user would have full access too, because authorizer.class.name is not set',
+    { remedy: AUTHORIZER_REMEDY },
+  );
+}
+
 /**
  * Without an authorizer, every user has full access whatever the ACLs say. A node with no trace of access control, such as one
  * that opens a copy for inspection, is exempt. Throws SluiceError INVALID_CONFIG.
@@ -79,10 +96,7 @@ export function checkAclsAreEnforced(config: BrokerConfig, { security }: Metadat
   throw new SluiceError(
     'INVALID_CONFIG',
     'the cluster has ACLs, but this node would ignore them, because authorizer.class.name is not set',
-    {
-      remedy:
-        'Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer. To give every user full access, set the empty value: authorizer.class.name=',
-    },
+    { remedy: AUTHORIZER_REMEDY },
   );
 }
 

@@ -1,6 +1,7 @@
-/** A node of a cluster with ACLs loses its authorizer.class.name line. */
+/** A secured node lacks its authorizer.class.name line. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Client } from '../../../src/client/public/client.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { NodeProcesses } from '../../harness/sluice/node-processes.ts';
 
@@ -65,4 +66,34 @@ test('a new broker and a dedicated controller refuse to join without an authoriz
     await nodes.start(id);
   }
   assert.equal(await seesSalaries(nodes, 5), false);
+});
+
+test('three brokers with SASL and a super user refuse to start without an authorizer, before any ACL exists', async (context) => {
+  const nodes = await NodeProcesses.create(context);
+  const ids = [1, 2, 3];
+  const configure = (id: number, more: Record<string, string>) =>
+    nodes.configureMember(id, ids, {
+      'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+      'inter.broker.listener.name': 'PLAINTEXT',
+      'sasl.enabled.mechanisms': 'PLAIN',
+      'sasl.mechanism.controller.protocol': 'PLAIN',
+      'sasl.mechanism.inter.broker.protocol': 'PLAIN',
+      'sasl.jaas.config':
+        'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="pw" user_admin="pw" user_alice="pw";',
+      'super.users': 'User:admin',
+      ...more,
+    });
+  const refusal = /every other user would have full access too/;
+  for (const id of ids) {
+    configure(id, {});
+    await assert.rejects(nodes.start(id), refusal);
+  }
+  assert.match((await nodes.command(1).run(['doctor', '--config', 'server.properties', '--json'])).stdout, refusal);
+  for (const id of ids) configure(id, { [NAME]: '' });
+  await nodes.start(...ids);
+  await using alice = new Client({
+    brokers: nodes.address(2),
+    sasl: { mechanism: 'PLAIN', username: 'alice', password: 'pw' },
+  });
+  await alice.admin().createTopic({ name: 'open-on-purpose' });
 });

@@ -61,7 +61,7 @@ export const serverOptions = {
         'kafka.security.authorizer.AclAuthorizer',
       ],
     },
-    "Enables ACL authorization. Either Kafka class name selects Sluice's built-in authorizer. An explicit empty value lets a secured node ignore the cluster's ACLs.",
+    "Enables ACL authorization. Either Kafka class name selects Sluice's built-in authorizer. An explicit empty value lets a secured node give every user full access, despite super.users and the cluster's ACLs.",
   ),
   'super.users': string(
     { default: '' },
