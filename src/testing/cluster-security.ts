@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Acl } from '../client/admin/acls.ts';
 import type { Admin } from '../client/public/admin/admin.ts';
 import { SluiceError } from '../common/base/errors.ts';
+import { isLoopback } from '../common/base/ip-address.ts';
 import { systemRandom } from '../common/base/random.ts';
 import { newUuid } from '../common/base/uuid.ts';
 import {
@@ -22,7 +23,8 @@ export interface ClientSettings {
   /** For `new Client()`. */
   readonly sluice: {
     brokers: string;
-    tls?: { ca: string };
+    /** `false` if the cluster has users but no TLS, and its `host` is not a loopback address. */
+    tls?: { ca: string } | false;
     sasl?: { mechanism: 'PLAIN'; username: string; password: string };
   };
   /** Options for KafkaJS's `new Kafka()`. */
@@ -55,6 +57,7 @@ export class ClusterSecurity {
   /** The security protocol of the inter-node listeners, which are on loopback. */
   readonly nodeProtocol: 'PLAINTEXT' | 'SASL_PLAINTEXT';
   readonly #users: CommonOptions['users'];
+  readonly #isLocal: boolean;
   readonly #passwords = new Map([[OWN_USER, newUuid(systemRandom)]]);
   readonly #tls: { readonly authority: string; readonly path: string; readonly broker: CertificatePair } | undefined;
 
@@ -70,6 +73,7 @@ export class ClusterSecurity {
       this.#passwords.set(name, password);
     }
     this.#users = users;
+    this.#isLocal = isLoopback(host);
     this.nodeProtocol = users === undefined ? 'PLAINTEXT' : 'SASL_PLAINTEXT';
     this.protocol = !tls ? this.nodeProtocol : users === undefined ? 'SSL' : 'SASL_SSL';
     if (!tls) return;
@@ -133,7 +137,7 @@ export class ClusterSecurity {
     return {
       sluice: {
         brokers: addresses.join(','),
-        ...(tls && { tls: { ca: tls.authority } }),
+        ...(tls ? { tls: { ca: tls.authority } } : login && !this.#isLocal && { tls: false }),
         ...(login && { sasl: { mechanism: 'PLAIN', ...login } }),
       },
       kafkajs: {

@@ -126,8 +126,8 @@ export class RunningCluster {
   /** Opens new connections with all permissions. The caller must close them. */
   internalConnections(): Cluster {
     this.checkOpen();
-    const { brokers, ...login } = this.clientSettings(OWN_USER).sluice;
-    return new Cluster({ ...login, bootstrapServers: brokers, clientId: INTERNAL_CLIENT_ID });
+    const { brokers, tls, sasl } = this.clientSettings(OWN_USER).sluice;
+    return new Cluster({ tls: tls || undefined, sasl, bootstrapServers: brokers, clientId: INTERNAL_CLIENT_ID });
   }
 
   /** Throws INVALID_ARGUMENT. */

@@ -11,6 +11,7 @@ import { createClientExchange, type PasswordCredentials } from '../../common/sec
 import { OAUTHBEARER } from '../../common/security/sasl/oauthbearer.ts';
 import { isScramMechanism, SCRAM_MECHANISMS } from '../../common/security/sasl/scram-keys.ts';
 import { checkOptions, flag, mapOf, optional, text } from './arguments.ts';
+import { checkTokenEndpointIsSafe } from './cleartext.ts';
 import { invalidOption } from './errors.ts';
 import { withPrivateErrors } from './private-errors.ts';
 
@@ -23,6 +24,7 @@ export interface TokenCredentials {
 /** OAuth credentials for fetching tokens from an identity provider. Tokens are refreshed before they expire. */
 export interface EndpointCredentials {
   readonly mechanism: 'OAUTHBEARER';
+  /** An `https` URL, unless the host is a loopback address or the client has `tls: false`. */
   readonly tokenEndpoint: string;
   readonly clientId: string;
   readonly clientSecret: string;
@@ -41,12 +43,13 @@ export type SaslCredentials = PasswordCredentials | TokenCredentials | EndpointC
 const MECHANISMS: readonly string[] = ['PLAIN', ...SCRAM_MECHANISMS, OAUTHBEARER];
 
 /** Throws SluiceError INVALID_OPTION. The message contains no secret. */
-export function loginWith(credentials: SaslCredentials): SaslLogin {
+export function loginWith(credentials: SaslCredentials, { protectsSecrets = false } = {}): SaslLogin {
   const mechanism = String(credentials.mechanism).toUpperCase();
   if (!MECHANISMS.includes(mechanism)) {
     throw invalidOption(`invalid sasl.mechanism ${credentials.mechanism}: expected one of ${MECHANISMS.join(', ')}`);
   }
-  if (mechanism === OAUTHBEARER) return bearerLogin(tokenSource(credentials as TokenCredentials | EndpointCredentials));
+  if (mechanism === OAUTHBEARER)
+    return bearerLogin(tokenSource(credentials as TokenCredentials | EndpointCredentials, { protectsSecrets }));
   const { username, password, delegationToken } = credentials as PasswordCredentials;
   if (typeof username !== 'string' || typeof password !== 'string')
     throw invalidOption('sasl needs a username and a password');
@@ -58,7 +61,10 @@ export function loginWith(credentials: SaslCredentials): SaslLogin {
   return { mechanism, begin };
 }
 
-export function tokenSource(credentials: TokenCredentials | EndpointCredentials): TokenSource {
+export function tokenSource(
+  credentials: TokenCredentials | EndpointCredentials,
+  { protectsSecrets = false } = {},
+): TokenSource {
   if ('token' in credentials && typeof credentials.token === 'function') {
     const { token } = credentials;
     return () => withPrivateErrors('the token function', token);
@@ -71,6 +77,7 @@ export function tokenSource(credentials: TokenCredentials | EndpointCredentials)
   const url = parseUrl(tokenEndpoint);
   if (url === undefined || !/^https?:$/.test(url.protocol))
     throw invalidOption('sasl.tokenEndpoint must be an http or https URL');
+  if (protectsSecrets) checkTokenEndpointIsSafe(url);
   checkOptions(
     { 'sasl.extensions': extensions, 'sasl.urlEncode': urlEncode },
     { 'sasl.extensions': optional(mapOf(text)), 'sasl.urlEncode': optional(flag) },

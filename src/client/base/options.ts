@@ -67,6 +67,8 @@ export interface InternalClusterOptions extends ClusterOptions {
 export interface ClusterSettings extends InternalClusterOptions {
   /** Set by an application's `Client`. For the KafkaJS API, the tools and the brokers, `clusterId` defaults to `'any'`. */
   readonly keepsFirstCluster?: boolean;
+  /** Refuses to send secrets in cleartext beyond loopback. Set by an application's `Client` without `tls: false`. */
+  readonly protectsSecrets?: boolean;
 }
 
 export interface ResolvedOptions {
@@ -74,6 +76,7 @@ export interface ResolvedOptions {
   /** Null if the first metadata decides. */
   readonly clusterId: string | null;
   readonly mayChangeCluster: boolean;
+  readonly protectsSecrets: boolean;
   readonly connection: ConnectionOptions;
   /**
    * Used for the cluster's built-in schema registry. Wrapped in a function so that logging the options leaks no
@@ -90,7 +93,7 @@ export interface ResolvedOptions {
 
 /** Throws a SluiceError INVALID_OPTION or INVALID_BOOTSTRAP_SERVERS. */
 export function resolveClusterOptions(
-  { bootstrapServers, backoffCurve, keepsFirstCluster = false, ...options }: ClusterSettings,
+  { bootstrapServers, backoffCurve, keepsFirstCluster = false, protectsSecrets = false, ...options }: ClusterSettings,
   { needsBootstrap = true } = {},
 ): ResolvedOptions {
   checkOptions(
@@ -117,12 +120,13 @@ export function resolveClusterOptions(
     bootstrap: needsBootstrap ? parseBootstrapServers(bootstrapServers) : [],
     clusterId: options.clusterId === 'any' ? null : (options.clusterId ?? null),
     mayChangeCluster: options.clusterId === undefined ? !keepsFirstCluster : options.clusterId === 'any',
+    protectsSecrets,
     connection: {
       clientId: options.clientId ?? 'sluice',
       connectTimeoutMs: options.connectTimeoutMs ?? 10_000,
       requestTimeoutMs: options.requestTimeoutMs ?? 30_000,
       tls: tlsOf({ bootstrapServers, tls: options.tls }),
-      ...(options.sasl === undefined ? {} : { sasl: loginWith(options.sasl) }),
+      ...(options.sasl === undefined ? {} : { sasl: loginWith(options.sasl, { protectsSecrets }) }),
     },
     credentials: () => options.sasl,
     operationTimeoutMs: options.operationTimeoutMs ?? 60_000,

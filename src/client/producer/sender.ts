@@ -871,7 +871,9 @@ export class Sender {
     for (const queue of this.#active) {
       if (queue.leader !== leader) continue;
       queue.failed(error, this.#nowMs());
-      if (queue.failures > this.#options.retries) this.#failQueue(queue, error, queue.failingSinceMs);
+      // The client's options forbid this connection, so a retry cannot help.
+      if (error.code === 'INVALID_OPTION') this.#failQueue(queue, error);
+      else if (queue.failures > this.#options.retries) this.#failQueue(queue, error, queue.failingSinceMs);
     }
   }
 

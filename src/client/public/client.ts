@@ -4,7 +4,6 @@
  */
 
 import { anObject, atLeast, checked, fields, optional, text } from '../base/arguments.ts';
-import type { ClusterOptions } from '../base/options.ts';
 import { buffer, type Content, type Deserializer, type Serializer, unchanged } from '../base/serializers.ts';
 import { type Closable, lazyClosable, Shutdown } from '../base/shutdown.ts';
 import { rejectUnknownOptions } from '../base/unknown-options.ts';
@@ -18,17 +17,12 @@ import { type ClientConsumerOptions, Consumer, closableConsumer } from '../typed
 import { type ClientProducerOptions, closableProducer, Producer } from '../typed/producer.ts';
 import type { Admin } from './admin/admin.ts';
 import { ClientAdmin } from './admin/client-admin.ts';
+import { type ClientOptions, clusterSettingsOf } from './client-options.ts';
 import { connectionWarning } from './connection-warning.ts';
 import { QueueHandles } from './queue-handles.ts';
 import { type ConnectOptions, checkStartup } from './startup-check.ts';
 
-export interface ClientOptions extends Omit<ClusterOptions, 'bootstrapServers'> {
-  /**
-   * Bootstrap servers in `host:port` form, as an array or a comma-separated string. The client discovers the rest of
-   * the cluster from any one of them.
-   */
-  readonly brokers: string | readonly string[];
-}
+export type { ClientOptions };
 
 export interface ClientCloseOptions {
   /**
@@ -72,11 +66,7 @@ export class Client implements AsyncDisposable {
    * Creates a client without connecting. Throws a SluiceError with code INVALID_BOOTSTRAP_SERVERS or INVALID_OPTION.
    */
   constructor(options: ClientOptions) {
-    const { brokers, ...clusterOptions } = checked('options', options, anObject);
-    this.#cluster = new Cluster(
-      { ...clusterOptions, bootstrapServers: brokers, keepsFirstCluster: true },
-      dependenciesFor(options),
-    );
+    this.#cluster = new Cluster(clusterSettingsOf(options), dependenciesFor(options));
     const hasConnected = (): boolean => this.#cluster.brokers.length > 0;
     this.#cluster.onRetry = connectionWarning(this.#cluster.dependencies.clock, hasConnected, this.#cluster.log.warn);
     this.#cluster.logOutages(true);

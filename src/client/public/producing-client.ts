@@ -7,6 +7,7 @@ import { rejectUnknownOptions } from '../base/unknown-options.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { type ClientProducerOptions, closableProducer, Producer } from '../typed/producer.ts';
 import type { Client, ClientCloseOptions, ClientOptions } from './client.ts';
+import { clusterSettingsOf } from './client-options.ts';
 import { connectionWarning } from './connection-warning.ts';
 import { type ConnectOptions, checkStartup } from './startup-check.ts';
 
@@ -21,8 +22,7 @@ export class ProducingClient implements AsyncDisposable {
    * Creates a client without connecting. Throws a SluiceError with code INVALID_BOOTSTRAP_SERVERS or INVALID_OPTION.
    */
   constructor(options: ClientOptions) {
-    const { brokers, ...clusterOptions } = checked('options', options, anObject);
-    this.#cluster = new Cluster({ ...clusterOptions, bootstrapServers: brokers, keepsFirstCluster: true });
+    this.#cluster = new Cluster(clusterSettingsOf(options));
     const hasConnected = (): boolean => this.#cluster.brokers.length > 0;
     this.#cluster.onRetry = connectionWarning(this.#cluster.dependencies.clock, hasConnected, this.#cluster.log.warn);
     this.#cluster.logOutages(true);

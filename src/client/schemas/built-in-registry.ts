@@ -11,12 +11,15 @@ export async function builtInRegistry(
   cluster: Cluster,
   settings: ConnectionSettings & { readonly operationTimeoutMs?: number } = {},
 ): Promise<RegistryClient | undefined> {
-  const { connection, credentials } = cluster.options;
+  const { connection, credentials, protectsSecrets } = cluster.options;
   const { signal, operationTimeoutMs = cluster.options.operationTimeoutMs } = settings;
   const find = async () => {
     const url = await cluster.retrying({ signal, timeoutMs: operationTimeoutMs }, () => findSchemaRegistry(cluster));
     if (url === undefined) return undefined;
-    return { ...withClusterCredentials(url, { sasl: credentials(), tls: connection.tls }), operationTimeoutMs };
+    return {
+      ...withClusterCredentials(url, { sasl: credentials(), tls: connection.tls, protectsSecrets }),
+      operationTimeoutMs,
+    };
   };
   const options = await find();
   return options && new RegistryClient(options, { ...settings, findAgain: find });

@@ -2,21 +2,21 @@
 import { SluiceError } from '../../common/base/errors.ts';
 import { isLoopback } from '../../common/base/ip-address.ts';
 import { tokenSource } from '../base/credentials.ts';
-import type { ClusterOptions } from '../base/options.ts';
+import type { ClusterOptions, ClusterSettings } from '../base/options.ts';
 import type { RegistryAuth, RegistryOptions } from './registry-options.ts';
 
 /**
  * `url` must come from the cluster. Throws REGISTRY_ACCESS_DENIED if plain HTTP would expose a secret that the broker
- * connections protect with TLS or SCRAM.
+ * connections protect with TLS or SCRAM, or keep on loopback.
  */
 export function withClusterCredentials(
   url: string,
-  { sasl, tls }: Pick<ClusterOptions, 'sasl' | 'tls'>,
+  { sasl, tls, protectsSecrets = false }: Pick<ClusterSettings, 'sasl' | 'tls' | 'protectsSecrets'>,
 ): RegistryOptions {
   const options = { url, ...(typeof tls === 'object' && { tls }) };
   if (sasl === undefined) return options;
   const { protocol, hostname } = new URL(url);
-  const isProtected = tls !== undefined || /^SCRAM/i.test(sasl.mechanism);
+  const isProtected = protectsSecrets || tls !== undefined || /^SCRAM/i.test(sasl.mechanism);
   if (isProtected && protocol !== 'https:' && !isLoopback(hostname.replace(/^\[|\]$/g, ''))) {
     throw new SluiceError(
       'REGISTRY_ACCESS_DENIED',

@@ -50,8 +50,10 @@ export class ClientProcess extends SimulatedProcess {
 
   client(overrides: Partial<ClientOptions> = {}): Client {
     const sasl = { mechanism: 'OAUTHBEARER', token: () => this.service.tokenOf(USERS.operator) } as const;
+    // The simulated network has no TLS. The previous release rejects `tls: false`, and does not need it.
+    const cleartext = this.#library === CURRENT_CLIENT && ({ tls: false } as const);
     return new this.#library.Client(
-      this.#simulated({ ...this.#optionsWith('PLAIN'), ...(this.#usesTokens && { sasl }), ...overrides }),
+      this.#simulated({ ...this.#optionsWith('PLAIN'), ...(this.#usesTokens && { sasl }), ...cleartext, ...overrides }),
     );
   }
 
