@@ -69,7 +69,9 @@ export interface SecureConsole extends AnyConsole {
 
 export const ADMIN = { username: 'admin', password: 'right' } as const;
 
-export async function serveSecureConsole(): Promise<SecureConsole> {
+export async function serveSecureConsole(
+  options: { clock?: Clock; isReadOnly?: boolean } = {},
+): Promise<SecureConsole> {
   const { username, password } = ADMIN;
   const broker = await startTestBroker({
     config: {
@@ -86,7 +88,7 @@ export async function serveSecureConsole(): Promise<SecureConsole> {
   });
   const brokers = `localhost:${broker.port}`;
   const client = new Client({ brokers, sasl: { mechanism: 'PLAIN', ...ADMIN } });
-  const served = await openConsole({ bootstrapServers: brokers }, PAGES, { version: VERSION });
+  const served = await openConsole({ bootstrapServers: brokers }, PAGES, { version: VERSION, ...options });
   return {
     url: served.url,
     client,

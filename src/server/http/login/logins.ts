@@ -9,7 +9,14 @@ import { checkedBody, readJson } from '../validation.ts';
 import type { Access } from './access.ts';
 import { Cookies } from './cookies.ts';
 import type { OidcLogin } from './oidc-login.ts';
-import { type PasswordLogin, type SessionDependencies, Sessions, type UserSession } from './sessions.ts';
+import {
+  type PasswordLogin,
+  type SessionDependencies,
+  type SessionEnd,
+  Sessions,
+  type SessionUse,
+  type UserSession,
+} from './sessions.ts';
 import type { ConnectionClass, UserConnection } from './user-connection.ts';
 
 export interface LoginOptions extends ConsoleSettings {
@@ -57,16 +64,19 @@ export class Logins<Connection extends UserConnection> {
   }
 
   /** Returns undefined if the sender must log in first. Without authentication, all requests share one connection. */
-  async sessionOf(
-    exchange: Exchange,
-    { isChange }: { readonly isChange: boolean },
-  ): Promise<UserSession<Connection> | undefined> {
+  async sessionOf(exchange: Exchange, use: Omit<SessionUse, 'origin'>): Promise<UserSession<Connection> | undefined> {
     const access = await this.checkClient(exchange);
     if (access.needsLogin) {
-      return this.#sessions?.find(this.#cookiesOf(exchange).get('session'), { isChange, origin: exchange.sender });
+      return this.#sessions?.find(this.#cookiesOf(exchange).get('session'), { ...use, origin: exchange.sender });
     }
     this.#shared ??= new this.#connectionClass(access, this.#dependencies);
     return { user: null, connection: this.#shared };
+  }
+
+  /** For a sender without a session. Undefined if it has never logged in, or has logged out. */
+  whyEnded(exchange: Exchange): SessionEnd | undefined {
+    const token = this.#cookiesOf(exchange).get('session');
+    return token === undefined ? undefined : (this.#sessions?.whyEnded(token) ?? 'unknown');
   }
 
   /** Reads the user and the password from the body. */
@@ -121,7 +131,7 @@ export class Logins<Connection extends UserConnection> {
   /** Ends the session if the cluster rejected its credentials. Returns the error to send in the response. */
   onFailure(exchange: Exchange, error: unknown): unknown {
     if (!(error instanceof SluiceError) || error.code !== 'AUTHENTICATION_FAILED') return error;
-    this.#sessions?.end(this.#cookiesOf(exchange).get('session'));
+    this.#sessions?.end(this.#cookiesOf(exchange).get('session'), 'credentials');
     return new RequestError(401, 'LOGIN_REQUIRED', error.message, 'Log in again.');
   }
 

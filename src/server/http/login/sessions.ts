@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import type { SaslCredentials } from '../../../client/base/credentials.ts';
 import type { ClientDependencies } from '../../../client/cluster/dependencies.ts';
 import type { Clock } from '../../../common/base/clock.ts';
+import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import { limitLines } from '../../../common/base/logging/limited-logger.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
@@ -47,8 +48,13 @@ export interface SessionDependencies extends ClientDependencies {
 
 export interface SessionUse {
   readonly isChange: boolean;
+  /** The page sent the request by itself, so it does not postpone the idle timeout. */
+  readonly isUnattended?: boolean;
   readonly origin: Origin;
 }
+
+/** Why the console ended a session. `unknown` is for a restart, and for an eviction in favor of newer sessions. */
+export type SessionEnd = 'idle' | 'age' | 'credentials' | 'unknown';
 
 /** What a session needs to reconnect. */
 interface Login {
@@ -71,6 +77,7 @@ interface OpenSession<Connection> extends Login {
 /** Each session has a connection to every broker. */
 const MAX_SESSIONS = 100;
 const MAX_SESSIONS_OF_USER = 10;
+const MAX_REMEMBERED_ENDS = 1000;
 const MAX_CONCURRENT_LOGINS = 4;
 const MAX_IDLE_MS = 60 * 60_000;
 const MAX_AGE_MS = 12 * 60 * 60_000;
@@ -93,6 +100,8 @@ export class Sessions<Connection extends UserConnection> {
   readonly #limits: LoginLimits;
   /** Keyed by token hash, in LRU order. */
   readonly #sessions = new Map<string, OpenSession<Connection>>();
+  /** Keyed by token hash. */
+  readonly #ends = new BoundedMap<string, SessionEnd>(MAX_REMEMBERED_ENDS);
   readonly #expiry: { cancel(): void };
   #logins = 0;
 
@@ -223,16 +232,16 @@ export class Sessions<Connection extends UserConnection> {
   /** Looks up a session, and ends it if the cluster no longer accepts its credentials. Every mutation rechecks them. */
   async find(
     token: string | undefined,
-    { isChange, origin }: SessionUse,
+    { isChange, isUnattended = false, origin }: SessionUse,
   ): Promise<UserSession<Connection> | undefined> {
     const key = keyOf(token ?? '');
     const session = this.#sessions.get(key);
     if (session === undefined) return undefined;
-    const isValid = !this.#isExpired(session) && (await this.#isValid(session, { isChange, origin }));
-    if (!isValid) this.#end(key);
+    this.#endIfExpired(key, session);
+    if (this.#sessions.has(key) && !(await this.#isValid(session, { isChange, origin }))) this.#end(key, 'credentials');
     // The session may also have ended during the check.
     if (!this.#sessions.delete(key)) return undefined;
-    session.usedMs = this.#clock.monotonicMs();
+    if (!isUnattended) session.usedMs = this.#clock.monotonicMs();
     this.#sessions.set(key, session);
     return { user: session.user, connection: this.#connectionOf(session, origin) };
   }
@@ -265,24 +274,29 @@ export class Sessions<Connection extends UserConnection> {
   }
 
   /** Returns the tokens of the identity provider, if the session has them. */
-  end(token: string | undefined): ProviderTokens | undefined {
-    return this.#end(keyOf(token ?? ''))?.tokens;
+  end(token: string | undefined, reason?: SessionEnd): ProviderTokens | undefined {
+    return this.#end(keyOf(token ?? ''), reason)?.tokens;
   }
 
-  #end(key: string): OpenSession<Connection> | undefined {
+  whyEnded(token: string): SessionEnd | undefined {
+    return this.#ends.get(keyOf(token));
+  }
+
+  #end(key: string, reason?: SessionEnd): OpenSession<Connection> | undefined {
     const session = this.#sessions.get(key);
-    this.#sessions.delete(key);
+    if (this.#sessions.delete(key) && reason !== undefined) this.#ends.set(key, reason);
     for (const connection of session?.connections.values() ?? []) void connection.close();
     return session;
   }
 
-  #isExpired({ startedMs, usedMs }: OpenSession<Connection>): boolean {
+  #endIfExpired(key: string, { startedMs, usedMs }: OpenSession<Connection>): void {
     const nowMs = this.#clock.monotonicMs();
-    return nowMs - usedMs > MAX_IDLE_MS || nowMs - startedMs > MAX_AGE_MS;
+    if (nowMs - usedMs > MAX_IDLE_MS) this.#end(key, 'idle');
+    else if (nowMs - startedMs > MAX_AGE_MS) this.#end(key, 'age');
   }
 
   #endExpired(): void {
-    for (const [key, session] of this.#sessions) if (this.#isExpired(session)) this.#end(key);
+    for (const [key, session] of this.#sessions) this.#endIfExpired(key, session);
   }
 
   async close(): Promise<void> {

@@ -4,6 +4,7 @@
  */
 import { registryAddresses } from '../../../client/schemas/registry-options.ts';
 import { messageOf } from '../../../common/base/errors.ts';
+import { percentDecoded } from '../../../common/base/text/percent-decoded.ts';
 import { checkOrigin } from '../../../server/http/guards.ts';
 import type { Exchange } from '../../../server/http/listener.ts';
 import type { Logins } from '../../../server/http/login/logins.ts';
@@ -20,6 +21,7 @@ import { ResponseTiming } from './response-timing.ts';
 import type { Route } from './route.ts';
 import type { SchemaProcesses } from './schemas/schema-processes.ts';
 import type { SchemaSources } from './schemas/user-schemas.ts';
+import { SHOWN_USER, UNATTENDED } from './session-headers.ts';
 
 export interface ApiServerOptions extends ConsoleSettings {
   /** Version of the package. */
@@ -77,8 +79,11 @@ export class ApiServer {
 
   #sessionRoutes(): JsonRoute[] {
     const { logins } = this.#options;
-    const describe = async (exchange: Exchange) =>
-      this.#describe(exchange, await logins.sessionOf(exchange, { isChange: false }));
+    const describe = async (exchange: Exchange): Promise<Session> => {
+      const session = await this.#sessionOf(exchange, { isChange: false });
+      const ended = session === undefined ? logins.whyEnded(exchange) : undefined;
+      return { ...(await this.#describe(exchange, session)), ended };
+    };
     const logIn = async (exchange: Exchange) => this.#describe(exchange, await logins.logIn(exchange));
     const logOut = async (exchange: Exchange) => {
       const logoutUrl = await logins.logOut(exchange);
@@ -93,6 +98,16 @@ export class ApiServer {
       { method: 'DELETE', path: '/api/session', handle: logOut },
       { method: 'POST', path: '/api/session/oidc', handle: beginOidc },
     ];
+  }
+
+  #sessionOf(
+    exchange: Exchange,
+    { isChange }: { readonly isChange: boolean },
+  ): Promise<UserSession<ConsoleConnection> | undefined> {
+    const { logins, isReadOnly } = this.#options;
+    // A read-only console may be a wall display, which nobody touches.
+    const isUnattended = isReadOnly !== true && UNATTENDED in exchange.request.headers;
+    return logins.sessionOf(exchange, { isChange, isUnattended });
   }
 
   async #describe(exchange: Exchange, session: UserSession<ConsoleConnection> | undefined): Promise<Session> {
@@ -135,11 +150,12 @@ export class ApiServer {
       const remedy = 'Use the command line, or a console without sluice.console.read.only.';
       throw new RequestError(403, 'READ_ONLY', 'This console is read-only.', remedy);
     }
-    const { logins, schemaSources: sources = {}, processes } = this.#options;
-    const session = await logins.sessionOf(exchange, { isChange });
+    const { schemaSources: sources = {}, processes } = this.#options;
+    const session = await this.#sessionOf(exchange, { isChange });
     if (session === undefined)
       throw new RequestError(401, 'LOGIN_REQUIRED', 'Your session has expired.', 'Log in again.');
     const { connection, user } = session;
+    checkShownUser(exchange, user);
     const { cluster, admin, snapshots } = connection;
     const schemas = connection.schemas({ sources, processes, hasLoggedIn: user !== null });
     exchange.keepConnection();
@@ -182,4 +198,12 @@ export class ApiServer {
     const { status, code, message, remedy } = known ?? UNEXPECTED;
     sendJson(response, status, { error: { code, message, remedy } } satisfies ErrorResponse);
   }
+}
+
+/** After a 401, the page reloads its session and shows the current user. */
+function checkShownUser({ request, query }: Exchange, user: string | null): void {
+  const header = request.headers[SHOWN_USER];
+  const shown = header === undefined ? query.get(SHOWN_USER) : percentDecoded(String(header));
+  if (shown === null || shown === user) return;
+  throw new RequestError(401, 'USER_CHANGED', 'Another user has logged in in this browser.', 'Reload the page.');
 }

@@ -40,6 +40,8 @@ export interface TopicPartition {
 export interface Session {
   /** `none`: the cluster has no authentication, or the console was started with a user. */
   readonly login: 'none' | 'required' | 'done';
+  /** Why the browser's previous session ended, if `login` is `required` and the user did not log out. */
+  readonly ended?: 'idle' | 'age' | 'credentials' | 'unknown' | undefined;
   /** The name that the user logged in with. */
   readonly user: string | null;
   /**

@@ -21,8 +21,9 @@ function Console() {
     );
   }
   if (session.value.login === 'required') return <LoginPage session={session.value} />;
+  // The key discards one user's dialogs and records when another tab logs in as someone else.
   return (
-    <Shell session={session.value} routes={routes}>
+    <Shell key={session.value.user} session={session.value} routes={routes}>
       <CurrentPage />
     </Shell>
   );

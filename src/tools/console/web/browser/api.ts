@@ -1,4 +1,6 @@
 import { signal } from '@preact/signals';
+import { SHOWN_USER, UNATTENDED } from '../../api/session-headers.ts';
+import { takeActivity } from './activity.ts';
 import { fullPath } from './base-path.ts';
 
 /** An error that the API reports, or a failure to reach the API. */
@@ -15,8 +17,15 @@ export class ApiError extends Error {
   }
 }
 
-/** Incremented whenever a request fails because the user is not logged in. */
+/** Incremented whenever a request fails because the user that the page shows is not logged in. */
 export const loginsNeeded = signal(0);
+
+let shownUser: string | null = null;
+
+/** The server rejects later requests if the browser's session belongs to anyone else. */
+export function requestAs(user: string | null): void {
+  shownUser = user;
+}
 
 export interface RequestOptions {
   readonly method?: 'GET' | 'POST' | 'PATCH' | 'DELETE';
@@ -45,7 +54,11 @@ export async function open(
     response = await fetch(fullPath(url), {
       method,
       signal,
-      headers: method === 'GET' ? {} : { 'content-type': isFile ? 'application/octet-stream' : 'application/json' },
+      headers: {
+        ...(method !== 'GET' && { 'content-type': isFile ? 'application/octet-stream' : 'application/json' }),
+        ...(shownUser !== null && { [SHOWN_USER]: encodeURIComponent(shownUser) }),
+        ...(!takeActivity() && { [UNATTENDED]: '1' }),
+      },
       body: body === undefined ? undefined : isFile ? body : JSON.stringify(body),
     });
   } catch (error) {

@@ -2,6 +2,7 @@
 import { signal } from '@preact/signals';
 import type { ExportOutcome } from '../../api/records/export-types.ts';
 import { buildUrl } from '../model/url.ts';
+import { noteActivity } from './activity.ts';
 import { ApiError, asApiError, request } from './api.ts';
 
 const POLL_INTERVAL_MS = 1000;
@@ -20,6 +21,7 @@ export async function followExport(topic: string, id: string): Promise<void> {
   try {
     for (let unknownPolls = 0; unknownPolls < MAX_UNKNOWN_POLLS;) {
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
+      noteActivity();
       const outcome = await request<ExportOutcome>(buildUrl(['api', 'exports', id]));
       if (outcome.state === 'done') return;
       if (outcome.state === 'unknown') unknownPolls++;

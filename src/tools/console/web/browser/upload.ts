@@ -1,6 +1,7 @@
 import type { ImportResult } from '../../api/api-types.ts';
 import { plural } from '../model/format.ts';
 import { buildUrl } from '../model/url.ts';
+import { noteActivity } from './activity.ts';
 import { ApiError, asApiError, request } from './api.ts';
 
 const POLL_MS = 500;
@@ -22,6 +23,7 @@ export async function uploadRecords(topic: string, file: File, options: UploadOp
   let records = 0;
   let isOver = false;
   const poll = async (): Promise<void> => {
+    noteActivity();
     const progress = isOver ? undefined : await request<ImportResult>(statusUrl).catch(() => undefined);
     if (isOver) return;
     if (progress !== undefined) {

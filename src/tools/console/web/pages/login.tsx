@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { Session } from '../../api/api-types.ts';
 import { fullPath } from '../browser/base-path.ts';
-import { logIn, logInWithProvider } from '../browser/session.ts';
+import { hasLoggedIn, logIn, logInWithProvider } from '../browser/session.ts';
 import { useSubmit } from '../browser/submit.ts';
 import { Button, Select, TextField } from '../components/controls.tsx';
 import { ErrorMessage, Message } from '../components/messages.tsx';
@@ -9,14 +9,23 @@ import { firstAddress, Name } from '../components/text.tsx';
 
 const AUTOMATIC = '';
 
+const ENDINGS: Readonly<Record<NonNullable<Session['ended']>, string>> = {
+  idle: 'Your session ended after an hour of inactivity.',
+  age: 'Your session ended 12 hours after you logged in.',
+  credentials: 'Your session ended, because the cluster no longer accepts your credentials.',
+  unknown: 'Your session has ended. The console may have restarted, or had too many sessions.',
+};
+
 /** Users log in with their Kafka credentials or through an identity provider, and then land on the view in the URL. */
 export function LoginPage({ session }: { session: Session }) {
+  const reason = session.ended === undefined ? hasLoggedIn && 'You have logged out.' : ENDINGS[session.ended];
   return (
     <main class="login">
       <div class="brand">
         <img src={fullPath('/assets/icon.svg')} alt="" />
         <h1>Sluice</h1>
       </div>
+      {reason && <Message tone="quiet">{reason}</Message>}
       <p class="quiet">
         Log in to the cluster at <Name>{firstAddress(session.cluster.bootstrap)}</Name> as a Kafka user. That user's
         ACLs determine what you can see and change.

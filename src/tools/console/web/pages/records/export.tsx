@@ -1,7 +1,9 @@
 import { useState } from 'preact/hooks';
+import { SHOWN_USER } from '../../../api/session-headers.ts';
 import { fullPath } from '../../browser/base-path.ts';
 import { followExport, newExportId } from '../../browser/exports.ts';
 import { location } from '../../browser/location.ts';
+import { session } from '../../browser/session.ts';
 import { Button, Check, Segments } from '../../components/controls.tsx';
 import { Dialog } from '../../components/dialog.tsx';
 import { buildUrl } from '../../model/url.ts';
@@ -31,6 +33,7 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
     columns: isReport ? columns.join() : undefined,
     decode: isDecoded ? '1' : undefined,
     aborted: hasAborted ? 'show' : 'hide',
+    [SHOWN_USER]: session.value?.user ?? undefined,
   });
   const onExport = (): void => {
     void followExport(topic, id);
