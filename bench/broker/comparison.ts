@@ -46,6 +46,8 @@ export interface ComparisonOptions {
   readonly size: Size;
   readonly hasPeers: boolean;
   readonly hasLimits: boolean;
+  /** Sluice keeps its fsync. The reference servers and most goals assume equal guarantees, so they are left out. */
+  readonly comparesDefaults: boolean;
   readonly node: string;
   readonly against: string | undefined;
   readonly profile: ProfileKind | undefined;
@@ -90,34 +92,22 @@ export const LOADS: readonly Load[] = [
 /** The comparison with Kafka in docs/reference/performance.md and the README. */
 export const PUBLISHED: readonly string[] = [
   'light',
-  'light-flushed',
   'replicated',
   'failover',
   'restart',
-  'consumer-failover',
-  'markers',
-  'offset-commits',
-  'compaction',
-  'large-records',
-  ...DURABLE_LOADS.map(({ name }) => name),
+  'durable-1',
+  'durable-8',
+  'durable-bulk',
+  'durable-java',
+  'durable-jobs',
+  'durable-commits',
+  'durable-transactions',
   'single',
-  'together',
   '16k',
   '128k',
   'fetch',
-  'java-100',
-  'java-1000',
-  'consume-100',
-  'consume-1000',
-  'kcat',
-  'transactions',
   'memory',
   'start',
-  'disturbed',
-  'bulk',
-  'backlog',
-  'java-tls',
-  'kcat-tls',
   'java-scram',
 ];
 
@@ -145,7 +135,11 @@ export async function compare(options: ComparisonOptions): Promise<void> {
   const results: LoadResult[] = loads.map((load) => ({ load, pairs: [] }));
   const failures: unknown[] = [];
   const report = () =>
-    toReport(`${about}; ${rounds} rounds in ${((performance.now() - startedAt) / 60_000).toFixed(1)} minutes`, results);
+    toReport(
+      `${about}; ${rounds} rounds in ${((performance.now() - startedAt) / 60_000).toFixed(1)} minutes`,
+      results,
+      options,
+    );
   // The figures of finished loads are worth having, also if the run is interrupted or another load fails.
   const print = () => writeResults(report(), out);
   process.prependOnceListener('exit', print);
@@ -169,18 +163,19 @@ export async function compare(options: ComparisonOptions): Promise<void> {
   if (failures.length > 0) throw new AggregateError(failures, 'some loads failed');
 }
 
-function toReport(about: string, results: readonly LoadResult[]): Results {
-  const markdown = [about, renderTables(results), renderGoals(results)].join('\n\n');
+function toReport(about: string, results: readonly LoadResult[], { comparesDefaults }: ComparisonOptions): Results {
+  const withGoals = results.filter(({ load }) => !comparesDefaults || load.withFsync !== undefined);
+  const markdown = [about, renderTables(results), renderGoals(withGoals)].join('\n\n');
   const figuresOf = ({ label, mode, windows, warmUp }: Measured) => ({ label, mode, windows, warmUp });
   const json = results.map(({ load, pairs }) => ({ load: load.name, pairs: pairs.map((pair) => pair.map(figuresOf)) }));
   return { name: 'broker', title: 'Sluice in comparison', markdown, json, plots: renderCharts(results) };
 }
 
 async function measure(load: Load, servers: Servers, options: ComparisonOptions): Promise<LoadResult> {
-  const { node, profile, size } = options;
+  const { node, profile, size, comparesDefaults } = options;
   const own = await servers.nodes(
     'own',
-    { kind: 'sluice', checkout: projectRoot, node, flags: profileFlags(profile) },
+    { kind: 'sluice', checkout: projectRoot, node, flags: profileFlags(profile), keepsFsync: comparesDefaults },
     load.topology,
   );
   const pairs = await pairSides(load, own, servers, options);
@@ -207,7 +202,7 @@ async function measure(load: Load, servers: Servers, options: ComparisonOptions)
 
 /** Each pair is a side and the one that it is compared with, if there is any. */
 async function pairSides(load: Load, own: Nodes, servers: Servers, options: ComparisonOptions): Promise<Side[][]> {
-  const { size, node, against, hasPeers, hasLimits } = options;
+  const { size, node, against, hasPeers, hasLimits, comparesDefaults } = options;
   const { baseline, references = [] } = load;
   const sideOf = (label: string, nodes: Nodes): Side => ({
     label,
@@ -224,7 +219,11 @@ async function pairSides(load: Load, own: Nodes, servers: Servers, options: Comp
     pairs.push([sluice, { label, kind: 'sluice', run: () => baseline.run(nodes, size), windows: [] }]);
   }
   if (against !== undefined) {
-    const nodes = await servers.nodes('against', { kind: 'sluice', checkout: against, node, flags: [] }, load.topology);
+    const nodes = await servers.nodes(
+      'against',
+      { kind: 'sluice', checkout: against, node, flags: [], keepsFsync: comparesDefaults },
+      load.topology,
+    );
     pairs.push([sluice, sideOf(against, nodes)]);
   }
   if (hasPeers && load.isComparedWithKafka) {
@@ -233,7 +232,7 @@ async function pairSides(load: Load, own: Nodes, servers: Servers, options: Comp
     const nodes = await servers.nodes('kafka', { kind: 'kafka', classPath }, load.topology);
     pairs.push([sluice, sideOf(KAFKA, nodes)]);
   }
-  for (const { server: reference, run } of references) {
+  for (const { server: reference, run } of comparesDefaults ? [] : references) {
     if (reference.kind === 'limit' ? !hasLimits : !hasPeers || natsVersion() === undefined) continue;
     const server = await servers.reference(reference, node, load.topology);
     const { label, mode, kind } = reference;
@@ -288,10 +287,11 @@ function profilePath(load: Load, { out = makeTemporaryDirectory('sluice-profile'
   return join(out, load.name);
 }
 
-function versions({ node, hasPeers }: ComparisonOptions): string {
+function versions({ node, hasPeers, comparesDefaults }: ComparisonOptions): string {
   const firstLine = (command: string, ...parameters: string[]): string =>
     execFileSync(command, parameters, { encoding: 'utf8' }).split('\n')[0]!;
   const parts = [`Sluice on Node ${firstLine(node, '--version')} ${loadIsal() ? 'with' : 'without'} ISA-L`];
+  if (comparesDefaults) parts.push('with its default fsync');
   if (hasPeers) {
     parts.push(`Apache Kafka ${KAFKA_VERSION} on ${firstLine('java', '--version')}`);
     parts.push(`NATS ${natsVersion() ?? 'is not installed'}`);

@@ -5,7 +5,8 @@
  *   --out DIRECTORY       also write the tables, JSON results and charts to this directory
  *   --smoke               only check that everything runs
  *   --only NAME,...       run only these workloads; a name may end in *
- *   --published           run only the workloads of the comparison in docs/reference/performance.md
+ *   --defaults            compare the defaults: Sluice with fsync, and Kafka without
+ *   --published           run only the workloads of the comparison in docs/reference/performance.md, with --defaults
  *   --rounds N            number of rounds per workload
  *   --peer kafka|none     `none` skips Apache Kafka, NATS and MinIO
  *   --node PATH           Node executable for Sluice and the minimal Node server
@@ -25,6 +26,7 @@ function parse(): ComparisonOptions {
       out: { type: 'string' },
       smoke: { type: 'boolean', default: false },
       only: { type: 'string' },
+      defaults: { type: 'boolean', default: false },
       published: { type: 'boolean', default: false },
       rounds: { type: 'string' },
       peer: { type: 'string' },
@@ -52,6 +54,7 @@ function parse(): ComparisonOptions {
     profile,
     size: smoke ? SMOKE : size,
     hasPeers: peer === 'kafka',
+    comparesDefaults: values.defaults || values.published,
     hasLimits: !quick || values.limits,
     against: values.against === undefined ? undefined : resolve(values.against),
   };

@@ -18,7 +18,14 @@ import { retry } from './retry.ts';
 import { scramProperties, securedProperties, tlsProperties } from './security.ts';
 
 export type Product =
-  | { readonly kind: 'sluice'; readonly checkout: string; readonly node: string; readonly flags: readonly string[] }
+  | {
+      readonly kind: 'sluice';
+      readonly checkout: string;
+      readonly node: string;
+      readonly flags: readonly string[];
+      /** Otherwise it runs with Kafka's flush policy. */
+      readonly keepsFsync?: boolean;
+    }
   | { readonly kind: 'kafka'; readonly classPath: string };
 
 /**
@@ -252,7 +259,7 @@ function writeProperties(layout: Layout, index: number): string {
     'share.coordinator.state.topic.min.isr': Math.min(2, ports.length),
     'group.initial.rebalance.delay.ms': 0,
     // This is Kafka's default. By its own default, Sluice would fsync each write.
-    ...(topology !== 'durable node' && NO_FSYNC),
+    ...(topology !== 'durable node' && !(product.kind === 'sluice' && product.keepsFsync) && NO_FSYNC),
     // With the default, most of 1,000 connections wait for the kernel to repeat their first packet.
     'socket.listen.backlog.size': 1024,
     // The data of one window must be gone before the next one, or the kernel would write it meanwhile.
