@@ -1,8 +1,9 @@
 /**
  * Cuts the power of all nodes at once, on real ext4 and XFS file systems and with default settings, while segments roll, logs are
  * compacted, trimmed and moved between directories, and topics are recreated. Needs root. SLUICE_POWER_FAILURES is the number of failures
- * under load per scenario. A third of them are followed by another one during recovery.
+ * under load per scenario. A third of them are followed by another one during recovery. On three nodes, half follow a truncation.
  */
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { seededRandom } from '../../src/common/base/random.ts';
@@ -14,6 +15,7 @@ import { Ledger, TOPICS } from './power/ledger.ts';
 
 const FAILURES = Number(process.env.SLUICE_POWER_FAILURES ?? 17);
 const TIMEOUT_MS = 120_000;
+const TRUNCATING = 'Truncating to offset';
 
 for (const fileSystem of FILE_SYSTEMS) {
   for (const [name, nodes] of [
@@ -45,6 +47,7 @@ for (const fileSystem of FILE_SYSTEMS) {
             async () => ledger.counts.transactions > before,
           );
           await sleep(random.below(1000));
+          if (cluster.brokers.length > 1 && failure % 2 === 0) await causeTruncation(cluster, ledger, random);
           await cutPowerAndStart(cluster);
           if (random.below(3) === 0) {
             const logged = () => cluster.brokers[0].output().split('Replayed the journal').length;
@@ -62,14 +65,36 @@ for (const fileSystem of FILE_SYSTEMS) {
         await ledger.check();
       }
       const output = cluster.brokers.map((broker) => broker.output()).join('');
-      const logged = ['Replayed the journal', 'Truncating to offset', 'Moved a log'].map(
+      const logged = ['Replayed the journal', TRUNCATING, 'Moved a log'].map(
         (text) => `${text}: ${output.split(text).length - 1}`,
       );
+      assert.ok(nodes === 'single' || output.includes(TRUNCATING), 'no replica was truncated');
       context.diagnostic(
         `seed ${firstSeed}: ${FAILURES} failures, and ${recoveryFailures} during recovery; ${JSON.stringify(ledger.counts)}; ${logged.join(', ')}`,
       );
     });
   }
+}
+
+/** Cuts the power of a node that is ahead of its followers, and returns soon after it has begun to truncate. */
+async function causeTruncation(cluster, ledger, random) {
+  const leader = cluster.brokers[random.below(cluster.brokers.length)];
+  const followers = cluster.brokers.filter((broker) => broker !== leader);
+  const truncations = () => leader.output().split(TRUNCATING).length;
+  const before = truncations();
+  await ledger.writeUnreplicated(leader.id, () => {
+    for (const follower of followers) follower.suspend();
+  });
+  leader.suspend();
+  leader.environment.disk.cutPower();
+  await leader.kill();
+  for (const follower of followers) follower.resume();
+  leader.environment.disk.restorePower();
+  await sleep(1500);
+  await cluster.startBroker(leader);
+  const endMs = performance.now() + 5000;
+  while (truncations() === before && performance.now() < endMs) await sleep(2);
+  await sleep(random.below(2) * random.below(300));
 }
 
 async function cutPowerAndStart(cluster) {

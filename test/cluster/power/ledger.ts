@@ -17,6 +17,7 @@ export const TOPICS = [
   },
 ];
 const ACCOUNTS = 5;
+const UNREPLICATED = 'unreplicated';
 
 export class Ledger {
   /** How often each kind of write was acknowledged. */
@@ -132,6 +133,21 @@ export class Ledger {
     };
   }
 
+  /** Calls `suspendFollowers`, and then gives one leader more records than the sockets of its followers can buffer. */
+  async writeUnreplicated(leader: number, suspendFollowers: () => void): Promise<void> {
+    await using client = new Client({ brokers: this.#brokers });
+    const [{ partitions }] = await client.admin().describeTopics(['events']);
+    const producer = client.producer({ acks: 1 });
+    const led = partitions.filter((each) => each.leader === leader);
+    const send = (bytes) =>
+      Promise.all(
+        led.map(({ partition }) => producer.send({ topic: 'events', partition, value: UNREPLICATED.padEnd(bytes) })),
+      );
+    await send(0);
+    suspendFollowers();
+    for (let count = 0; count < 40; count++) await send(200_000);
+  }
+
   /** No write may be pending. */
   async check(): Promise<void> {
     await using client = new Client({ brokers: this.#brokers });
@@ -144,7 +160,9 @@ export class Ledger {
     const valuesOf = (list) => new Set(list.map(({ value }) => value));
 
     const events = new Map(
-      of('events').map(({ partition, offset, value }) => [`${partition} ${offset}`, value.trimEnd()]),
+      of('events')
+        .filter(({ value }) => !value.startsWith(UNREPLICATED))
+        .map(({ partition, offset, value }) => [`${partition} ${offset}`, value.trimEnd()]),
     );
     assert.deepEqual(
       [...this.#events].filter(([place, value]) => events.get(place) !== value),
