@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { type Random, seededRandom } from '../../../common/base/random.ts';
 import type { CrashMode } from '../../system/files/simulated-disk.test-support.ts';
 import { CLEAN_SHUTDOWN_FILE } from '../base/clean-shutdown.ts';
+import { TruncationPending } from '../base/storage-errors.ts';
 import { compactOnce, readBatches } from '../cleaner/compaction.test-support.ts';
 import type { Log } from '../log/log.ts';
 import { JournalWorld, MAX_AGE_MS } from './journal-world.test-support.ts';
@@ -121,6 +122,8 @@ class Simulation {
       try {
         await step(world.log(topic), this.#models.get(topic)!);
       } catch (error) {
+        // A roll cannot wait for the fsync of a truncation. Its caller tries again later.
+        if (error instanceof TruncationPending) continue;
         const waitsForSpace =
           this.#hasThreads && world.disk.capacityBytes < UNLIMITED_BYTES && /never finishes/.test(String(error));
         if (error instanceof assert.AssertionError ? !waitsForSpace : world.disk.isUp && !this.#hasFaults) throw error;

@@ -123,29 +123,29 @@ describe('an append right after a truncation', () => {
     log.updateHighWatermark(0);
     log.truncateTo(2);
     await world.settle();
-    await assert.rejects(world.run(world.send(log, 'early')), /could not be written|waiting for an fsync/);
-    return { ...fixture, endFsync: resolve };
+    const acknowledged = world.send(log, 'next');
+    await world.settle();
+    return { ...fixture, acknowledged, endFsync: resolve };
   }
 
   test('cancels no entries while an fsync that may have failed is running', async () => {
-    const { world, crash, endFsync } = await truncating();
+    const { world, crash, acknowledged, endFsync } = await truncating();
     world.disk.fault = failing('sync', /\.log$/);
     endFsync();
-    await world.settle();
+    await assert.rejects(world.run(acknowledged));
     world.disk.fault = undefined;
     crash();
     await world.start();
     assert.deepEqual(world.values().slice(0, 2), ['first', 'second']);
   });
 
-  test('can be retried when that fsync has ended, and causes no warning', async () => {
-    const { world, log, endFsync } = await truncating();
+  test('is written when that fsync has ended', async () => {
+    const { world, acknowledged, endFsync } = await truncating();
     endFsync();
-    await world.settle();
-    await world.write(log, 'retried');
+    await world.run(acknowledged);
     assert.deepEqual(world.problems, []);
     await world.losePowerAndStart();
-    assert.deepEqual(world.values(), ['first', 'second', 'retried']);
+    assert.deepEqual(world.values(), ['first', 'second', 'next']);
   });
 });
 

@@ -155,6 +155,7 @@ export class LogWrites {
     const mayWait = (diskSpace?.take(bytes.length) ?? true) && time === 'batched';
     const frame = this.#staged.frameToHold(bytes);
     if (frame !== undefined && this.#log.writer!.noteLargeBatch(bytes.length)) this.#expectBulkLoad();
+    if (time !== 'now') this.#waitForTruncation();
     if (time !== 'now') this.#prepareRoll(bytes.length, lastOffset, maxTimestamp);
     if (time !== 'now' && (this.#needsThread(this.#staged.sizeBytes + bytes.length) || this.blocked !== undefined)) {
       if (this.#isOverflowing())
@@ -188,6 +189,13 @@ export class LogWrites {
       this.#isPreparingRoll = false;
     };
     this.blockUntil(durability.flush({ withSnapshot: true }).then(end, end));
+  }
+
+  /** Blocks writes while the barrier cannot be lifted on the event loop. */
+  #waitForTruncation(): void {
+    const { barrier, durability, health } = this.#log;
+    if (!barrier.needsFlush || this.blocked !== undefined || !health.isOnline) return;
+    this.blockUntil(Promise.race([barrier.lifted, durability.flush().catch(() => undefined)]));
   }
 
   /** Backpressure does not apply to a stalled disk or a blocked log, so these limits bound their staged batches. */
@@ -225,6 +233,7 @@ export class LogWrites {
 
   /** Begins to write the staged batches. Without a writer thread, that is done when it returns. */
   start(): void {
+    if (this.isPending) this.#waitForTruncation();
     if (this.blocked === undefined) {
       if (this.#needsThread(this.#staged.sizeBytes)) this.#submitNext();
       else this.#writeStaged();

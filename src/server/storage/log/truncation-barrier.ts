@@ -1,7 +1,7 @@
 /**
  * Nothing may be appended until a truncation is durable, and the log's journal entries are cancelled: a power loss could otherwise bring
  * the old bytes back after the new ones, or between them. The flush that follows a truncation lifts the barrier. An append that comes
- * first does that work itself, on the event loop, or is rejected with a retriable error if the cancellation depends on a running fsync.
+ * first does that work itself, on the event loop, unless the cancellation depends on a running fsync.
  */
 import { TruncationPending } from '../base/storage-errors.ts';
 import type { Uses } from './log-context.ts';
@@ -40,11 +40,16 @@ export class TruncationBarrier {
     this.#pending = undefined;
   }
 
+  /** Whether `liftNow` would throw `TruncationPending`, because only a flush can lift the barrier. */
+  get needsFlush(): boolean {
+    return this.#pending !== undefined && this.#log.journal.cancellationMustWait;
+  }
+
   /** Call before an append. Throws the I/O error. */
   liftNow(): void {
     if (this.#pending === undefined) return;
-    const { segments, checkpoints, health, journal } = this.#log;
-    if (journal.cancellationMustWait) throw new TruncationPending();
+    const { segments, checkpoints, health } = this.#log;
+    if (this.needsFlush) throw new TruncationPending();
     syncNow(this.#log, [segments.active], { doing: 'make a truncation durable', withNames: true });
     try {
       checkpoints.correctStart();
