@@ -19,6 +19,7 @@ import type { SchemaSources } from './api/schemas/user-schemas.ts';
 import { brokerRoutes } from './api/views/brokers.ts';
 import { clusterClientRoutes } from './api/views/clients.ts';
 import { configRoutes } from './api/views/configs.ts';
+import { drainRoutes } from './api/views/drain.ts';
 import { groupRoutes } from './api/views/groups.ts';
 import { jobRoutes } from './api/views/jobs.ts';
 import { manualRoutes } from './api/views/manual.ts';
@@ -64,6 +65,7 @@ export const ROUTES: readonly Route[] = [
   ...configRoutes,
   ...problemRoutes,
   ...reassignmentRoutes,
+  ...drainRoutes,
   ...mirrorRoutes,
   ...transactionRoutes,
   ...securityRoutes,

@@ -25,16 +25,19 @@ export async function readClusterState(
   const brokers = availableBrokers(described);
   const directories = sizes ? await admin.describeLogDirectories({ brokers }) : [];
   const bytes = partitionBytes(directories);
-  const cordonedBrokers = brokers.filter((id) => {
-    const online = directories.filter(({ broker, ok }) => broker === id && ok);
-    return online.length > 0 && online.every(({ cordoned }) => cordoned);
-  });
+  const cordonedBrokers = brokers.filter((id) => isCordoned(directories.filter(({ broker }) => broker === id)));
   const partitions = topics.flatMap(({ name: topic, internal, partitions: list }) =>
     list.map(({ partition, replicas, leader, inSync }) => {
       return { topic, partition, replicas, leader, inSync, internal, bytes: bytes.get(`${topic}/${partition}`) };
     }),
   );
   return { ...described, partitions, cordonedBrokers };
+}
+
+/** Whether the broker with these log directories gets no new replicas. */
+export function isCordoned(directories: readonly (LogDirectory & { readonly ok: boolean })[]): boolean {
+  const online = directories.filter(({ ok }) => ok);
+  return online.length > 0 && online.every(({ cordoned }) => cordoned);
 }
 
 /** The size of the largest replica of each partition, because the others may still be catching up. */

@@ -545,6 +545,8 @@ export interface SchemaCheck {
 export interface RegisteredVersion {
   readonly id: number;
   readonly version: number;
+  /** Set if the subject already had this schema. */
+  readonly isUnchanged?: true;
   readonly warnings?: readonly string[];
 }
 
@@ -727,6 +729,8 @@ export interface Broker {
   readonly isFenced: boolean;
   /** Set if the broker is down or unresponsive but has not been fenced. */
   readonly isSilent?: true;
+  /** Set if the broker takes no new replicas, because all its log directories are cordoned. */
+  readonly isCordoned?: true;
   /** Partitions that the broker leads. */
   readonly leaders: number;
   readonly replicas: number;
@@ -754,6 +758,17 @@ export interface BrokerReplica extends TopicPartition {
   /** False while the broker is down, even if no controller has recorded that. */
   readonly isInSync: boolean;
   readonly bytes: number | null;
+}
+
+/** `GET /api/brokers/ID/drain` */
+export interface DrainCheck {
+  /** Why the replication factor forbids draining the broker, and the remedy. Null if it does not. */
+  readonly obstacle: string | null;
+}
+
+/** The response to `POST /api/brokers/ID/drain`, which starts moving all replicas off the broker. The body is `{}`. */
+export interface StartedDrain {
+  readonly partitions: number;
 }
 
 // Reassignments
@@ -811,8 +826,8 @@ export interface Reassignment extends TopicPartition {
 
 /**
  * `GET /api/topics/:name/replica-plan?brokers=1,2,3&replicas=2&partitions=0-3,7` returns the reassignments needed to
- * give each partition that many replicas, spread across those brokers. `partitions` defaults to all. Fenced brokers are
- * excluded.
+ * give each partition that many replicas, spread across those brokers. `partitions` defaults to all. Fenced and cordoned
+ * brokers are excluded.
  */
 export interface PlannedReassignment {
   readonly partition: number;
@@ -1254,7 +1269,7 @@ export interface QueueSchedule {
   readonly problem: string | null;
 }
 
-/** POST /api/queues/:id/schedules */
+/** POST /api/queues/:id/schedules. DELETE takes only the name, which browsers would normalize in a path if it is `..`. */
 export interface ScheduleRequest {
   readonly name: string;
   readonly value: string;

@@ -118,7 +118,7 @@ export class EquivalentCommands {
   }
 
   drainBroker(id: number): string {
-    return this.#command('cluster drain', String(id), ['--execute', '--watch']);
+    return this.#command('cluster drain', String(id), ['--execute']);
   }
 
   describeMirror(name: string): string {

@@ -6,11 +6,12 @@ import { type OngoingReassignment, ongoingReassignments } from '../../../client/
 import type { PlannedReassignment } from '../../../client/admin/rebalance-plan.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import { Admin } from '../../../client/public/admin/admin.ts';
-import { bytesToCopy } from '../../../client/public/admin/reassignment-plan.ts';
+import { bytesToCopy, newReplicas } from '../../../client/public/admin/reassignment-plan.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import { formatBytes, formatCounted } from '../../../common/base/text/quantities.ts';
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import { readMinIsr } from '../cluster/min-isr.ts';
+import { readCordonedBrokers } from '../cluster/replica-sizes.ts';
 import { type ReassignmentProgress, readReassignmentProgress } from '../views/reassignment-progress.ts';
 import { missingAlterPermission } from './cluster-access.ts';
 import { countedNames } from './name-list.ts';
@@ -43,10 +44,11 @@ export async function planReassignment(
     warnings: [
       ...replacedWarnings([...running.values()]),
       ...(balancer?.enabled === true ? [BALANCER_WARNING] : []),
+      ...(await stuckWarnings(cluster, moves).catch(recoverWith([]))),
       ...dropWarnings(reduced),
       ...(await minIsrWarnings(cluster, moves)),
     ],
-    refusal: await whyInvalid(cluster, moves).catch(recoverWith(undefined)),
+    refusal: await whyInvalid(cluster, moves, running).catch(recoverWith(undefined)),
     identity,
   };
 }
@@ -98,7 +100,12 @@ function nameOf({ topic, partition }: TopicPartition): string {
 }
 
 /** AlterPartitionReassignments has no `validateOnly`. */
-async function whyInvalid(cluster: Cluster, moves: readonly PlannedReassignment[]): Promise<string | undefined> {
+async function whyInvalid(
+  cluster: Cluster,
+  moves: readonly PlannedReassignment[],
+  running: ReadonlyMap<string, OngoingReassignment>,
+): Promise<string | undefined> {
+  const cordoned = moves.some((move) => newReplicas(move).length > 0) ? await readCordonedBrokers(cluster) : [];
   const known = new Set((await new Admin(cluster).describeCluster()).brokers.map(({ id }) => id));
   for (const { topic, partition, replicas, target } of moves) {
     const name = partitionName(topic, partition);
@@ -106,8 +113,18 @@ async function whyInvalid(cluster: Cluster, moves: readonly PlannedReassignment[
     if (new Set(target).size < target.length) return `the replicas of ${name} list the same broker twice`;
     const unknown = target.find((id) => !known.has(id) && !replicas.includes(id));
     if (unknown !== undefined) return `there is no broker ${unknown}`;
+    const existing = running.get(name)?.replicas ?? replicas;
+    const closed = target.find((id) => cordoned.includes(id) && !existing.includes(id));
+    if (closed !== undefined) return `broker ${closed} is cordoned, so it takes no new replicas`;
   }
   return missingAlterPermission(cluster);
+}
+
+async function stuckWarnings(cluster: Cluster, moves: readonly PlannedReassignment[]): Promise<string[]> {
+  const added = new Set(moves.flatMap(newReplicas));
+  return (await new Admin(cluster).describeCluster()).brokers
+    .filter(({ id, fenced }) => fenced && added.has(id))
+    .map(({ id }) => `Broker ${id} is down, so moves to it are stuck until it returns.`);
 }
 
 export function dropsReplicas({ replicas, target }: PlannedReassignment): boolean {

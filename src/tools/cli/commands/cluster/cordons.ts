@@ -1,6 +1,6 @@
 /** Explains why a broker gets no replicas. */
 import type { Admin } from '../../../../client/public/admin/admin.ts';
-import type { ClusterPartition } from '../../../../client/public/admin/cluster-state.ts';
+import { type ClusterPartition, isCordoned } from '../../../../client/public/admin/cluster-state.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import type { BrokerId } from '../../../../common/base/units.ts';
 
@@ -13,8 +13,7 @@ export function cordonMessage(id: BrokerId, partitions: readonly ClusterPartitio
 export async function findCordoned(admin: Admin, brokers: readonly BrokerId[]): Promise<BrokerId[]> {
   const check = async (id: BrokerId): Promise<BrokerId[]> => {
     try {
-      const online = (await admin.describeLogDirectories({ brokers: [id], topics: [] })).filter(({ ok }) => ok);
-      return online.length > 0 && online.every(({ cordoned }) => cordoned) ? [id] : [];
+      return isCordoned(await admin.describeLogDirectories({ brokers: [id], topics: [] })) ? [id] : [];
     } catch (error) {
       if (error instanceof SluiceError) return [];
       throw error;

@@ -18,6 +18,13 @@ import {
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../../../common/base/units.ts';
 import {
+  beforeReassignments,
+  enabledBalancer,
+  ongoingBeside,
+  whyUndone,
+} from '../../../inspect/cluster/beside-balancer.ts';
+import { whyUnknown } from '../../../inspect/plans/drain.ts';
+import {
   dropsReplicas,
   planCancellation,
   planDirectoryMoves,
@@ -30,7 +37,6 @@ import { byteCount } from '../../input/arguments.ts';
 import { printOutcomes, reportFailures } from '../../output/outcomes.ts';
 import { dryRunMessage, planMessage, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
-import { beforeReassignments, checkExcluded, enabledBalancer, ongoingBeside } from './beside-balancer.ts';
 import { watchReassignments } from './watch-reassignments.ts';
 
 export interface ReassignmentOptions extends ClientOptions {
@@ -55,8 +61,9 @@ export async function runReassignment(
   const admin = new Admin(cluster);
   if (options.cancel) return await cancelReassignments(admin, options);
   const balancer = await enabledBalancer(cluster);
-  if (balancer !== undefined && drainedId !== undefined)
-    await checkExcluded(admin, balancer, { id: drainedId, executes: options.execute });
+  const undone = balancer && drainedId !== undefined ? await whyUndone(admin, balancer, drainedId) : undefined;
+  if (undone !== undefined && options.execute) throw undone;
+  if (undone !== undefined) printMessage(`${undone.message}. ${undone.remedy}`);
   const { all, ofOperators: ongoing } = await ongoingBeside(cluster, admin, balancer !== undefined);
   // Watch only our own moves: the balancer keeps starting new ones, so watching them all might never end.
   const watch = (own: readonly TopicPartition[]) => watchUntilReassigned(cluster, drainedId, balancer && own);
@@ -69,9 +76,8 @@ export async function runReassignment(
   }
   let state = await readClusterState(admin);
   if (balancer !== undefined) state = beforeReassignments(state, [...all, ...(await admin.ongoingReassignments())]);
-  if (drainedId !== undefined && !isKnownBroker(state, drainedId)) {
-    throw new SluiceError('BROKER_NOT_AVAILABLE', `there is no broker ${drainedId}`);
-  }
+  const unknown = drainedId === undefined ? undefined : whyUnknown(state, drainedId);
+  if (unknown !== undefined) throw unknown;
   const plan = planReassignments(state);
   checkStuckPartitions(plan, drainedId);
   printPlan(plan, options);
@@ -137,10 +143,6 @@ async function throttleRunning(admin: Admin, ongoing: readonly OngoingReassignme
   const { brokers } = await admin.describeCluster();
   await startReassignments(admin, { moves, stuck: [] }, { throttle, brokers, onOutcomes: reportFailures });
   printMessage(`the throttle is now ${formatBytes(throttle)}/s`);
-}
-
-function isKnownBroker({ brokers, partitions }: ClusterState, id: BrokerId): boolean {
-  return brokers.some((broker) => broker.id === id) || partitions.some(({ replicas }) => replicas.includes(id));
 }
 
 function checkStuckPartitions({ stuck }: RebalancePlan, drainedId: BrokerId | undefined): void {

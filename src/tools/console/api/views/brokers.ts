@@ -4,7 +4,7 @@ import { isUnavailable } from '../../../../client/admin/availability.ts';
 import type { ClusterDescription } from '../../../../client/admin/brokers.ts';
 import { COORDINATOR_TOPICS } from '../../../../client/admin/coordinators.ts';
 import { describeQuorum, quorumProblem } from '../../../../client/admin/quorum.ts';
-import { availableBrokers } from '../../../../client/public/admin/cluster-state.ts';
+import { availableBrokers, isCordoned } from '../../../../client/public/admin/cluster-state.ts';
 import { RequestError } from '../../../../server/http/request-error.ts';
 import { partitionHealth } from '../../../../server/inspect/partition-health.ts';
 import type { Broker, BrokerDetails, BrokerDisk, BrokerReplica, Overview, Quorum } from '../api-types.ts';
@@ -108,6 +108,7 @@ function brokerOf(
     isController: id === state.cluster.controllerId,
     isFenced: fenced,
     ...(state.silent.has(id) && { isSilent: true }),
+    ...(isCordoned(directories ?? []) && { isCordoned: true }),
     leaders: state.leaders.get(id) ?? 0,
     replicas: state.replicas.get(id) ?? 0,
     // A broker leaves out the logs whose size it does not know.

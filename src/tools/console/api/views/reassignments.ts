@@ -12,7 +12,12 @@ import { partitionName } from '../../../../common/base/units.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
 import { readMinIsr } from '../../../inspect/cluster/min-isr.ts';
-import { largest, logDirectoriesOf, replicaSizes } from '../../../inspect/cluster/replica-sizes.ts';
+import {
+  largest,
+  logDirectoriesOf,
+  readCordonedBrokers,
+  replicaSizes,
+} from '../../../inspect/cluster/replica-sizes.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
 import { planCancellation, planReassignment, runningReassignments } from '../../../inspect/plans/reassignments.ts';
 import { readReassignmentProgress } from '../../../inspect/views/reassignment-progress.ts';
@@ -95,12 +100,13 @@ async function removeUnusedThrottle(admin: Admin): Promise<void> {
 
 async function planReplicas({ params, query, admin, cluster }: ApiRequest): Promise<PlannedReassignment[]> {
   const topic = params['name']!;
-  const [described, { brokers }, directories, minIsrs, running] = await Promise.all([
+  const [described, { brokers }, directories, minIsrs, running, cordoned] = await Promise.all([
     admin.describeTopics([topic]),
     admin.describeCluster(),
     logDirectoriesOf(cluster, [topic]),
     readMinIsr(admin, [topic]).catch(recoverWith(undefined)),
     runningReassignments(cluster),
+    readCordonedBrokers(cluster),
   ]);
   const minIsr = minIsrs?.get(topic) ?? 1;
   const sizes = replicaSizes(directories);
@@ -108,10 +114,14 @@ async function planReplicas({ params, query, admin, cluster }: ApiRequest): Prom
   const moving = new Set(running.filter((each) => each.topic === topic).map(({ partition }) => partition));
   const all = allOrThrow(described)[0]!.partitions.filter(({ partition }) => !moving.has(partition));
   // A reassignment to a fenced broker could not complete until that broker returns.
-  const chosen = selected(query, 'brokers', brokers, ({ id }) => id).filter(({ fenced }) => !fenced);
+  const chosen = selected(query, 'brokers', brokers, ({ id }) => id).filter(
+    ({ id, fenced }) => !fenced && !cordoned.includes(id),
+  );
   const count = Number(query.get('replicas'));
   if (!Number.isInteger(count) || count < 1 || count > chosen.length) {
-    throw invalidRequest(`replicas must be between 1 and the number of selected unfenced brokers (${chosen.length})`);
+    throw invalidRequest(
+      `replicas must be between 1 and the number of selected brokers that are neither fenced nor cordoned (${chosen.length})`,
+    );
   }
   const partitions = selected(query, 'partitions', all, ({ partition }) => partition).map(({ partition, replicas }) => {
     return { topic, partition, replicas, bytes: largest(sizes(topic, partition, replicas)) };

@@ -8,13 +8,19 @@ import { formatBytes, formatCount } from '../../model/format.ts';
 import { buildUrl } from '../../model/url.ts';
 
 export const BROKER_COLUMNS: readonly Column<Broker>[] = [
-  fieldColumn('id', 'Broker', { width: '10rem' }, ({ id, isController, isFenced, isSilent }) => (
-    <>
-      <Link href={buildUrl(['brokers', String(id)])}>{id}</Link> {isController && <Tag>Controller</Tag>}
-      {isFenced && <Badge tone="bad">Not serving</Badge>}
-      {isSilent && <Badge tone="bad">No response</Badge>}
-    </>
-  )),
+  fieldColumn(
+    'id',
+    'Broker',
+    { width: '10rem', wraps: true },
+    ({ id, isController, isFenced, isSilent, isCordoned }) => (
+      <>
+        <Link href={buildUrl(['brokers', String(id)])}>{id}</Link> {isController && <Tag>Controller</Tag>}
+        {isFenced && <Badge tone="bad">Not serving</Badge>}
+        {isSilent && <Badge tone="bad">No response</Badge>}
+        {isCordoned && <Badge tone="warning">Cordoned</Badge>}
+      </>
+    ),
+  ),
   fieldColumn('host', 'Advertised address', { id: 'address', from: 'tablet' }, ({ host, port }) => (
     <Name>{formatEndpoint({ host, port })}</Name>
   )),

@@ -1,8 +1,6 @@
 import { formatEndpoint } from '../../../../../common/base/endpoint.ts';
 import type { BrokerDetails, BrokerDisk } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
-import { commands } from '../../browser/session.ts';
-import { CopyBox } from '../../components/dialog.tsx';
 import { type Fact, Facts, Metrics, Page, Section } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
@@ -12,6 +10,7 @@ import { buildUrl, type Query } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { ConfigView } from '../config-view.tsx';
 import { DiskUse } from './columns.tsx';
+import { DrainSection } from './drain.tsx';
 import { BrokerPartitions } from './partitions.tsx';
 
 const TABS: readonly Tab<BrokerDetails>[] = [
@@ -57,12 +56,12 @@ function BrokerOverview({ broker }: { broker: BrokerDetails }) {
           empty={<p class="quiet">The broker does not report disk usage.</p>}
         />
       </Section>
-      <CopyBox label="To move all replicas off this broker" text={commands.value.drainBroker(broker.id)} />
+      <DrainSection broker={broker} />
     </>
   );
 }
 
-function factsOf({ host, port, rack, isController, isFenced, isSilent }: BrokerDetails): Fact[] {
+function factsOf({ host, port, rack, isController, isFenced, isSilent, isCordoned }: BrokerDetails): Fact[] {
   return [
     [
       'State',
@@ -72,6 +71,7 @@ function factsOf({ host, port, rack, isController, isFenced, isSilent }: BrokerD
         <Badge tone="good">Running</Badge>
       ),
     ],
+    ...(isCordoned ? [['Cordoned', 'Yes, so it gets no new replicas (cordoned.log.dirs)'] as const] : []),
     ['Advertised address', <Name>{formatEndpoint({ host, port })}</Name>],
     ['Rack', rack === null ? <span class="quiet">Not set</span> : <Name>{rack}</Name>],
     ['Controller', isController ? 'Yes' : 'No'],

@@ -29,7 +29,7 @@ export function BrokersPage() {
           />
         )}
       </Loaded>
-      <Reassignments />
+      <Reassignments brokers={brokers.data} />
       <BalancerSection />
       {isChoosing && (
         <ChooseTopicDialog

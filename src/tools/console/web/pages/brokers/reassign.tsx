@@ -48,9 +48,13 @@ function isPossible({ brokers, replicas }: Proposal): boolean {
   return /^\d+$/.test(replicas) && Number(replicas) >= 1 && Number(replicas) <= brokers.length;
 }
 
-/** All unfenced brokers, excluding `from` if enough others remain. */
+function takesReplicas({ isFenced, isCordoned }: Broker): boolean {
+  return !isFenced && !isCordoned;
+}
+
+/** All brokers that take replicas, excluding `from` if enough others remain. */
 function proposedBrokers(topic: TopicDetails, all: readonly Broker[], from: number | undefined): number[] {
-  const brokers = all.filter(({ isFenced }) => !isFenced);
+  const brokers = all.filter(takesReplicas);
   const others = brokers.filter(({ id }) => id !== from);
   return (others.length >= topic.replicationFactor ? others : brokers).map(({ id }) => id);
 }
@@ -129,31 +133,29 @@ interface ReassignFieldsProps {
 
 function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps) {
   const { brokers: chosen, replicas } = draft;
-  const fenced = brokers.filter(({ isFenced }) => isFenced).map(({ id }) => id);
-  const lacksBrokers = fenced.length > 0 && brokers.length - fenced.length < topic.replicationFactor;
+  const fenced = brokers.filter(({ isFenced }) => isFenced);
+  const cordoned = brokers.filter(({ isCordoned }) => isCordoned);
+  const steps = [fenced.length > 0 && 'start the fenced brokers', cordoned.length > 0 && 'remove the cordons'].filter(
+    Boolean,
+  );
+  const lacksBrokers = steps.length > 0 && brokers.filter(takesReplicas).length < topic.replicationFactor;
   const toggle = (id: number, isChosen: boolean): void =>
     onChange({ brokers: isChosen ? [...chosen, id] : chosen.filter((each) => each !== id) });
   return (
     <>
       <fieldset class="choices">
         <legend>Target brokers</legend>
-        {brokers
-          .filter(({ isFenced }) => !isFenced)
-          .map(({ id, host }) => (
-            <Check
-              key={id}
-              label={`${id} (${host})`}
-              isChecked={chosen.includes(id)}
-              onChange={(isChosen) => toggle(id, isChosen)}
-            />
-          ))}
+        {brokers.filter(takesReplicas).map(({ id, host }) => (
+          <Check
+            key={id}
+            label={`${id} (${host})`}
+            isChecked={chosen.includes(id)}
+            onChange={(isChosen) => toggle(id, isChosen)}
+          />
+        ))}
       </fieldset>
-      {fenced.length > 0 && (
-        <p class="quiet">
-          {fenced.length === 1 ? 'Broker' : 'Brokers'} {fenced.join(', ')} {fenced.length === 1 ? 'is' : 'are'} fenced
-          (unavailable). The reassignment removes the selected partitions from all fenced brokers.
-        </p>
-      )}
+      <LeftOut brokers={fenced} state="fenced" meaning="unavailable" />
+      <LeftOut brokers={cordoned} state="cordoned" meaning="closed to new replicas" />
       <div class="form-row">
         <TextField
           label="Partitions"
@@ -175,11 +177,22 @@ function ReassignFields({ topic, brokers, draft, onChange }: ReassignFieldsProps
           fault={
             isPossible(draft)
               ? undefined
-              : `Each replica needs a separate broker.${lacksBrokers ? ' To keep all replicas, start the fenced brokers first.' : ''}`
+              : `Each replica needs a separate broker.${lacksBrokers ? ` To keep all replicas, ${steps.join(' or ')} first.` : ''}`
           }
         />
       </div>
     </>
+  );
+}
+
+function LeftOut({ brokers, state, meaning }: { brokers: readonly Broker[]; state: string; meaning: string }) {
+  if (brokers.length === 0) return null;
+  const ids = brokers.map(({ id }) => id).join(', ');
+  return (
+    <p class="quiet">
+      {brokers.length === 1 ? `Broker ${ids} is` : `Brokers ${ids} are`} {state} ({meaning}). The reassignment removes
+      the selected partitions from all {state} brokers.
+    </p>
   );
 }
 

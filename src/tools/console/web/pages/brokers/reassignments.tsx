@@ -1,22 +1,24 @@
 import { useMemo, useState } from 'preact/hooks';
 import { ReassignmentThroughput } from '../../../../inspect/views/reassignment-throughput.ts';
-import type { Reassignment, ReassignRequest } from '../../../api/api-types.ts';
+import type { Broker, Reassignment, ReassignRequest } from '../../../api/api-types.ts';
 import { type Change, sendChange } from '../../browser/plan.ts';
 import { reloadAll, useResource } from '../../browser/resource.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
-import { Loaded, Progress } from '../../components/messages.tsx';
+import { Loaded, Message, Progress } from '../../components/messages.tsx';
 import { Section } from '../../components/page.tsx';
 import { PARTITION_COLUMN, partitionKey, topicColumn } from '../../components/partition-columns.tsx';
 import { actionColumn, type Column, numberColumn, Table } from '../../components/table.tsx';
+import { Badge } from '../../components/text.tsx';
 import { formatByteRate, formatBytes, plural } from '../../model/format.ts';
+import { whyStuck } from '../../model/stuck-moves.ts';
 
 /** Refresh often enough for progress to be visible. */
 const REFRESH_MS = 2000;
 
 /** Lists ongoing reassignments and their progress. */
-export function Reassignments() {
+export function Reassignments({ brokers }: { brokers: readonly Broker[] | undefined }) {
   const reassignments = useResource<Reassignment[]>('/api/reassignments', REFRESH_MS);
   const [cancelled, setCancelled] = useState<readonly Reassignment[]>();
   const [throughput] = useState(() => new ReassignmentThroughput());
@@ -24,17 +26,19 @@ export function Reassignments() {
     () => throughput.measure(reassignments.data ?? [], reassignments.loadedAt ?? 0),
     [throughput, reassignments.data, reassignments.loadedAt],
   );
+  const reasonOf = (move: Reassignment) => brokers && whyStuck(move, brokers);
   return (
     <Section
       title="Moving replicas"
       aside={allowsChanges() && all.length > 1 && <Button onClick={() => setCancelled(all)}>Cancel all</Button>}
     >
+      <StuckMoves reasons={all.flatMap((move) => reasonOf(move) ?? [])} />
       <Loaded resource={reassignments}>
         {() => (
           <Table
             label="Moving replicas"
             rows={all}
-            columns={columnsWith((row) => setCancelled([row]))}
+            columns={columnsWith((row) => setCancelled([row]), reasonOf)}
             rowKey={partitionKey}
             sortParameter="moving"
             empty={<p class="quiet">No reassignments are in progress.</p>}
@@ -49,6 +53,19 @@ export function Reassignments() {
         />
       )}
     </Section>
+  );
+}
+
+/** `reasons` has one entry for each stuck reassignment. */
+function StuckMoves({ reasons }: { reasons: readonly string[] }) {
+  if (reasons.length === 0) return null;
+  return (
+    <Message tone="warning">
+      <p>
+        {plural(reasons.length, 'move is', 'moves are')} stuck. {[...new Set(reasons)].join(' ')}
+      </p>
+      <p>A stuck move continues when the broker returns. To use another broker, cancel the move first.</p>
+    </Message>
   );
 }
 
@@ -81,6 +98,7 @@ function CopyProgress({ row }: { row: Reassignment }) {
 
 function columnsWith(
   onCancel: (row: Reassignment) => void,
+  reasonOf: (row: Reassignment) => string | undefined,
 ): Column<Reassignment & { readonly bytesPerSecond: number | null }>[] {
   return [
     topicColumn('partitions'),
@@ -93,7 +111,7 @@ function columnsWith(
       title: 'Copied',
       width: '7rem',
       sortBy: progressOf,
-      render: (row) => <CopyProgress row={row} />,
+      render: (row) => (reasonOf(row) === undefined ? <CopyProgress row={row} /> : <Badge tone="bad">Stuck</Badge>),
     },
     actionColumn('Cancel', '4rem', onCancel),
   ];

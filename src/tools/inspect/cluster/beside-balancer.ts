@@ -1,13 +1,12 @@
 /** Coordinates with the balancer: manual reassignments take precedence, and the balancer must not undo a drain. */
 
-import { balancerReport } from '../../../../client/admin/balancer.ts';
-import type { Cluster } from '../../../../client/cluster/cluster.ts';
-import type { Admin } from '../../../../client/public/admin/admin.ts';
-import { availableBrokers, type ClusterState } from '../../../../client/public/admin/cluster-state.ts';
-import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
-import { type BrokerId, partitionName } from '../../../../common/base/units.ts';
-import type { BalancerReport } from '../../../../common/protocol/apis/sluice-query.ts';
-import { printMessage } from '../../output/output.ts';
+import { balancerReport } from '../../../client/admin/balancer.ts';
+import type { Cluster } from '../../../client/cluster/cluster.ts';
+import type { Admin } from '../../../client/public/admin/admin.ts';
+import { availableBrokers, type ClusterState } from '../../../client/public/admin/cluster-state.ts';
+import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
+import { type BrokerId, partitionName } from '../../../common/base/units.ts';
+import type { BalancerReport } from '../../../common/protocol/apis/sluice-query.ts';
 
 type Reassignment = Awaited<ReturnType<Admin['ongoingReassignments']>>[number];
 
@@ -22,24 +21,23 @@ export async function enabledBalancer(cluster: Cluster): Promise<BalancerReport 
 
 /**
  * The balancer prefers empty brokers, so it would move replicas back just as the operator removes the drained broker.
- * Unless the broker is excluded, this rejects if the drain `executes`, and otherwise prints a warning.
+ * Returns that error, unless the broker is excluded.
  */
-export async function checkExcluded(
+export async function whyUndone(
   admin: Admin,
   balancer: BalancerReport,
-  { id, executes }: { readonly id: BrokerId; readonly executes: boolean },
-): Promise<void> {
-  if (!availableBrokers(await admin.describeCluster()).includes(id)) return;
-  if (balancer.brokers.some(({ broker, state }) => broker === id && state === 'excluded')) return;
+  id: BrokerId,
+): Promise<SluiceError | undefined> {
+  if (!availableBrokers(await admin.describeCluster()).includes(id)) return undefined;
+  if (balancer.brokers.some(({ broker, state }) => broker === id && state === 'excluded')) return undefined;
   // The report dates from the balancer's last plan, and the option may have changed since.
   const resource = { type: 'broker' as const, name: String(balancer.broker), options: [EXCLUDED_BROKERS] };
   const [described] = await admin.describeConfigs([resource]);
   const excluded = (described?.ok === true ? described.entries[0]?.value?.match(/\d+/g) : undefined)?.map(Number) ?? [];
-  if (excluded.includes(id)) return;
+  if (excluded.includes(id)) return undefined;
   const message = `the balancer is on, and would move replicas back to broker ${id}`;
   const remedy = `Exclude it first: sluice config alter broker --set ${EXCLUDED_BROKERS}=${[...excluded, id].join(',')}`;
-  if (executes) throw new SluiceError('BROKER_NOT_DRAINED', message, { remedy });
-  printMessage(`${message}. ${remedy}`);
+  return new SluiceError('BROKER_NOT_DRAINED', message, { remedy });
 }
 
 /** Returns all reassignments in progress, and the subset that operators started. */
