@@ -51,6 +51,20 @@ async function consume(client: Client, groupId: string, topic: string, delayMs =
   }
 }
 
+/** The stack trace is made up, because a real one would show this machine's paths. */
+async function addDeadJob(client: Client): Promise<void> {
+  await using queue = client.queue<object>('invoices', { attempts: 3, backoff: 100 });
+  void queue.process(() => {
+    const error = new Error('the template "monthly" has no field "vatId"');
+    const frames = ['fillTemplate (file:///app/templates.js:48:11)', 'render (file:///app/invoices.js:21:16)'];
+    error.stack = [String(error), ...frames].join('\n    at ');
+    throw error;
+  });
+  const invoice = { customer: 5, template: 'monthly', items: [{ sku: 'lamp', amount: 2 }], total: '118.00' };
+  await queue.add(invoice, { id: 'invoice-4705', name: 'render' });
+  while ((await queue.get('invoice-4705'))?.state !== 'dead') await sleep(TICK_MS);
+}
+
 const [httpPort] = await unusedPorts(1);
 const url = `http://localhost:${httpPort}`;
 const broker = await startSluice({ settings: { 'sluice.http.listener': `localhost:${httpPort}` } });
@@ -69,6 +83,10 @@ await page.open({ url }, '/topics/orders/records');
 await page.row('lamp').nth(2).click();
 await page.button('Copy record').waitFor();
 await save('records');
+await addDeadJob(client);
+await page.open({ url }, '/queues/invoices/job?id=invoice-4705');
+await page.button('Retry').waitFor();
+await save('job');
 await page[Symbol.asyncDispose]();
 
 isDone = true;

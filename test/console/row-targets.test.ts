@@ -11,7 +11,6 @@ import {
   serveSecureConsole,
   skipReason,
 } from '../harness/console/browser.ts';
-import { checkFitsPhone, onPhone } from './phone.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -84,7 +83,7 @@ describe('rows, filters and messages in a browser', { skip: skipReason }, () => 
       await page.button('Retry').click();
       await page.apply('Retry job');
       await expectQueue(name, { dead: 0, unfinished: isRetryDone ? 0 : 1 });
-      await page.page.getByText(isRetryDone ? 'already been redriven' : 'because the queue is paused').waitFor();
+      await page.page.getByText(isRetryDone ? /^Done$/ : 'because the queue is paused').waitFor();
       await shownValue('old');
 
       await page.open(served, `/queues/${name}/jobs?state=delayed`);
@@ -174,18 +173,6 @@ describe('rows, filters and messages in a browser', { skip: skipReason }, () => 
     });
     await consumer.close();
     await producer.close();
-  });
-
-  it('shows the command that drains a broker', async () => {
-    const [{ id }] = (await served.client.admin().describeCluster()).brokers;
-    await onPhone(page, async () => {
-      await page.open(served, `/brokers/${id}`);
-      assert.equal(
-        await page.page.locator('.command pre').textContent(),
-        `sluice cluster drain ${id} --execute --watch --brokers ${served.broker.bootstrapServers}`,
-      );
-      await checkFitsPhone(page, 'broker');
-    });
   });
 
   it('filters users, ACLs and quotas by the text on screen, and tells consumers from workers', async () => {

@@ -6,6 +6,7 @@ import { after, afterEach, before, describe, it } from 'node:test';
 import { Cluster } from '../../src/client/cluster/cluster.ts';
 import type { Client } from '../../src/client/public/client.ts';
 import { eventually } from '../../src/common/base/until.test-support.ts';
+import { SLUICE_VERSION } from '../../src/common/base/version.ts';
 import { sluiceQuery } from '../../src/common/protocol/apis/sluice-query.ts';
 import { ErrorCode } from '../../src/common/protocol/error-codes.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
@@ -80,7 +81,7 @@ describe('the partition diagram of a topic', { skip: skipReason }, () => {
     await Promise.all([send('orders', 0, 14), send('orders', 1, 8), send('orders', 2, 2), send('audit', 1, 1)]);
     await commit('billing', 'orders', { 0: 1000, 1: 800, 2: 50 });
     await commit('shipping', 'orders', { 0: 250, 1: 600, 2: 200 });
-    served = await openConsole(optionsOf('admin'), PAGES);
+    served = await openConsole(optionsOf('admin'), PAGES, { version: SLUICE_VERSION });
     page = await ConsolePage.open();
     await page.page.setViewportSize(LAPTOP);
   });

@@ -41,18 +41,22 @@ export function checkTimes(when: Times): void {
   }
 }
 
+/** Throws a SluiceError RECORD_TOO_LARGE. */
+export function checkScheduleSize(name: string, job: ProducerRecord): void {
+  const bytes = recordBytes(job);
+  if (bytes <= MAX_SCHEDULE_BYTES) return;
+  throw new SluiceError('RECORD_TOO_LARGE', `the job of schedule ${name} is too large (${bytes} bytes)`, {
+    remedy: `Keep it below ${MAX_SCHEDULE_BYTES} bytes.`,
+  });
+}
+
 export async function putSchedule<V>(
   leaders: QueueLeaders,
   by: Serializer<V>,
   { name, when, job, skipIfUnfinished }: NewSchedule<V>,
 ): Promise<void> {
   const serializedJob = await serializeJob(leaders.cluster, by, job);
-  const bytes = recordBytes(serializedJob);
-  if (bytes > MAX_SCHEDULE_BYTES) {
-    throw new SluiceError('RECORD_TOO_LARGE', `the job of schedule ${name} is too large (${bytes} bytes)`, {
-      remedy: `Keep it below ${MAX_SCHEDULE_BYTES} bytes.`,
-    });
-  }
+  checkScheduleSize(name, serializedJob);
   // Use timestamp 0, so that every worker declares identical bytes.
   const record = buildBatch({ records: [toNewRecord(serializedJob, 0)] });
   const schedule = { ...when, name, record, skipIfUnfinished };

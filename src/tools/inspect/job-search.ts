@@ -15,7 +15,7 @@ import { shortText } from '../../client/queue/job-record.ts';
 import type { JobInfo, ListJobsOptions } from '../../client/queue/queue.ts';
 import { QueueLeaders } from '../../client/queue/queue-leaders.ts';
 import { SluiceError } from '../../common/base/errors.ts';
-import { DEFAULT_PRIORITY } from '../../common/protocol/apis/job-limits.ts';
+import { DEFAULT_PRIORITY, MAX_JOBS_PER_REQUEST } from '../../common/protocol/apis/job-limits.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import {
   JOB_ID_HEADER,
@@ -59,6 +59,7 @@ export interface JobChange {
 }
 
 const MAX_CHANGED_JOBS = 100;
+const FINISHED_STATES = ['done', 'dead', 'cancelled'] as const;
 
 const NO_DEAD_LETTERS = /^(INVALID_CONFIG|UNKNOWN_TOPIC_OR_PARTITION|GROUP_ID_NOT_FOUND)$|_AUTHORIZATION_FAILED$/;
 const WITH_HEADERS: HeaderDeserializer<{ bytes: Buffer; headers: readonly RecordHeader[] }> = {
@@ -141,6 +142,21 @@ export async function findJobs(
   }
   if (noQueue !== undefined && jobs.size === 0) throw noQueue;
   return jobs;
+}
+
+/**
+ * Finds the outcome of a dead job's retry, even if the ID now refers to another job. Leaders cannot look that up, so this
+ * searches one page of each finished state.
+ */
+export async function findFinishedRetry(queue: NamedQueue, dead: StoredJob): Promise<StoredJob | undefined> {
+  const cursor = positionOf(dead);
+  const pages = await Promise.all(
+    FINISHED_STATES.map((state) => listStoredJobs(queue, { state, cursor, limit: MAX_JOBS_PER_REQUEST })),
+  );
+  return pages
+    .flatMap(({ jobs }) => jobs)
+    .filter((job) => job.offset > dead.offset && job.id === dead.id && isSameJob(dead, job))
+    .sort((left, right) => Number(right.offset - left.offset))[0];
 }
 
 async function readJob(leaders: QueueLeaders, id: string): Promise<StoredJob | undefined> {

@@ -40,6 +40,8 @@ export const CONSOLE_ROWS: readonly ConsoleRow[] = [
   row('GET /api/overview', { filters: ['describe topic *'], reveals: /"topics":[1-9]/ }),
   row('GET /api/brokers', { filters: ['describe topic *'], reveals: /"leaders":[1-9]/ }),
   row('GET /api/brokers/:id=1', { filters: ['describe cluster'], reveals: /sluice-permissions/ }),
+  row('GET /api/brokers/:id=1/drain', { filters: ['describe topic *'], reveals: /replication factor/ }),
+  row('POST /api/brokers/:id=1/drain', ALTER_CLUSTER, {}),
   row('GET /api/quorum', { filters: ['describe cluster'], reveals: /"voters":\[\{/ }),
   row('GET /api/problems', {
     filters: ['describe topic secret-risk'],
@@ -206,7 +208,7 @@ export const CONSOLE_ROWS: readonly ConsoleRow[] = [
     { given: QUEUE_VIEWER, needs: ['write topic emails'] },
     { name: 'rare', value: '1', everyMs: 1e8 },
   ),
-  row(`DELETE ${QUEUE}/schedules/:name=secret-schedule`, { given: QUEUE_VIEWER, needs: ['write topic emails'] }),
+  row(`DELETE ${QUEUE}/schedules`, { given: QUEUE_VIEWER, needs: ['write topic emails'] }, { name: 'secret-schedule' }),
 
   // Users, ACLs and quotas
   row('GET /api/users', { needs: ['describe cluster'], reveals: /secret-user/ }),

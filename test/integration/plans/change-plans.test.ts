@@ -102,7 +102,7 @@ const CASES: readonly (readonly [request: string, body: object, command: string,
     'queues schedule mails rare {} --every 1m',
     /replace the schedule/,
   ],
-  ['DELETE /queues/mails/schedules/rare', {}, 'queues unschedule mails rare', /will recreate it/],
+  ['DELETE /queues/mails/schedules', { name: 'rare' }, 'queues unschedule mails rare', /will recreate it/],
 
   ['POST /users', { name: 'bob', password: 'secret' }, 'users create bob', /bob/],
   ['DELETE /users', { name: 'ann', mechanism: 'SCRAM-SHA-256' }, 'users delete ann', /1 ACL/],
@@ -141,6 +141,7 @@ const CASES: readonly (readonly [request: string, body: object, command: string,
     'cluster reassign --topic orders:0 --replicas 1',
     /remove 1 replica/,
   ],
+  ['POST /brokers/2/drain', {}, 'cluster drain 2', /reassign \d+ partition/],
 ];
 
 /** The route rejects each of these, so its plan must. So must a dry run of the command, if there is one. */
@@ -169,6 +170,14 @@ const REJECTED: readonly (readonly [request: string, body: object, says: RegExp,
   ['POST /queues', { name: 'a/b' }, /a\/b/, 'queues create a/b'],
   ['POST /queues', { name: 'billing' }, /is a consumer group/, 'queues create billing'],
   ['POST /users', { name: '*', password: 'secret', isNew: true }, /all users/],
+  ['POST /queues/mails/schedules', { name: 'never', value: '{}', cron: '0 0 30 2 *' }, /any future time/],
+  [
+    'POST /queues/mails/schedules',
+    { name: 'fast', value: '{}', everyMs: 5 },
+    /everyMs/,
+    'queues schedule mails fast {} --every 5ms',
+  ],
+  ['POST /brokers/9/drain', {}, /no broker 9/, 'cluster drain 9'],
   ['POST /queues/orders/pause', {}, /requires a queue/, 'queues pause orders'],
   ['POST /users', { name: 'ann', password: 'secret', isNew: true }, /already exists/],
   [

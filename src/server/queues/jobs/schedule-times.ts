@@ -34,8 +34,14 @@ export function timesOf({ cron, timeZone, everyMs }: Pick<ScheduleEntry, 'cron' 
   return isFixed ? onceInZone(next, timeZone) : next;
 }
 
-/** Throws if valid times probably do not mean what the user intends. Stored schedules are exempt, so that they keep running. */
-export function checkUnambiguous({ cron, timeZone }: Pick<ScheduleEntry, 'cron' | 'timeZone'>): void {
+/** Throws if a schedule cannot be declared with these times. Stored schedules are exempt, so that they keep running. */
+export function checkNewTimes(times: Pick<ScheduleEntry, 'cron' | 'timeZone' | 'everyMs'>, afterMs: Timestamp): void {
+  checkUnambiguous(times);
+  if (timesOf(times)(afterMs) === Infinity) throw new Error(`"${times.cron}" does not match any future time`);
+}
+
+/** Throws if valid times probably do not mean what the user intends. */
+function checkUnambiguous({ cron, timeZone }: Pick<ScheduleEntry, 'cron' | 'timeZone'>): void {
   // ICU takes BST for Bangladesh, and EST for a zone without daylight saving time.
   if (timeZone !== null && !/\/|^(?:UTC|GMT)$/i.test(timeZone))
     throw new Error(`the time zone "${timeZone}" is ambiguous; use UTC, or a name with a slash such as Europe/London`);

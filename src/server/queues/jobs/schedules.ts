@@ -26,7 +26,7 @@ import { ALL_REPLICAS } from '../../replication/leader/acknowledgements.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ByteQuota } from '../byte-quota.ts';
 import type { JobStateWriter } from './job-state-writer.ts';
-import { checkUnambiguous, latestTime, type NextTime, skipMissed, timesOf } from './schedule-times.ts';
+import { checkNewTimes, latestTime, type NextTime, skipMissed, timesOf } from './schedule-times.ts';
 import type { Tables } from './tables.ts';
 
 export type ScheduledTime = NonNullable<JobHeaders['scheduled']> & { readonly offset: Offset };
@@ -108,8 +108,7 @@ export class Schedules {
     let record: Buffer;
     try {
       record = templateOf(declaration.record);
-      if (!hasSameTimes) checkUnambiguous(declaration);
-      if (!hasSameTimes && timesOf(declaration)(lastMs) === Infinity) return `"${cron}" does not match any future time`;
+      if (!hasSameTimes) checkNewTimes(declaration, lastMs);
     } catch (error) {
       return messageOf(error);
     }

@@ -116,10 +116,11 @@ export async function planConfigChange(
   const limits = shrinking.flatMap(({ effects }) => effects.filter(deletesRecords).map(({ loss }) => loss!));
   const isTimed = shown === '' && limits.every((each) => (each.olderThanMs ?? each.beyondBytes) !== undefined);
   const expired = losses.filter(({ cause }) => cause === 'retention');
+  const timing = isTimed ? await retentionTiming(cluster, shrinking, { limits, losses: expired }) : undefined;
   return {
     ...plan,
-    targets: await targetsOf(cluster, shrinking.slice(0, MAX_SHOWN_TOPICS), losses),
-    consequences: isTimed ? await retentionTiming(cluster, shrinking, { limits, losses: expired }) : [],
+    targets: await targetsOf(cluster, shrinking.slice(0, MAX_SHOWN_TOPICS), losses, timing?.deletedNow),
+    consequences: timing?.sentences ?? [],
   };
 }
 
@@ -251,6 +252,7 @@ async function targetsOf(
   cluster: Cluster,
   topics: readonly AffectedTopic[],
   losses: readonly RetentionLoss[],
+  deletedNow: ReadonlyMap<string, number> | undefined,
 ): Promise<Target[]> {
   const all = topics.flatMap(({ partitions }) => partitions);
   const rangeOf = await readLogRanges(cluster, all).catch(recoverWith(undefined));
@@ -267,6 +269,8 @@ async function targetsOf(
     const deletes = effects
       .filter(deletesRecords)
       .map(({ loss }) => (loss!.olderThanMs === undefined ? loss!.summary : `${amount} ${loss!.summary}`));
-    return { topic, records: Number.isNaN(records) ? null : records, deletes: deletes.join('; ') };
+    const now = deletedNow?.get(topic) ?? Number.NaN;
+    const when = now === 0 ? ', but none now' : now < older ? `, but only up to ${formatCount(now)} now` : '';
+    return { topic, records: Number.isNaN(records) ? null : records, deletes: deletes.join('; ') + when };
   });
 }

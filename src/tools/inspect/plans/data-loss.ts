@@ -27,7 +27,7 @@ interface Cause {
 }
 
 const SKIP_TO_END =
-  'With auto.offset.reset=latest, the default, the consumers then skip to the end, even past the remaining records.';
+  "Sluice's consumer then continues at the oldest record. Other clients with auto.offset.reset=latest skip to the end, even past the remaining records.";
 
 const CAUSES = {
   topicDeletion: { describe: (groups) => `This deletes unread records of ${groups}.`, jobs: 'lost' },
@@ -153,7 +153,7 @@ export async function whoSkipsRecords(
   );
   if (behind.length === 0) return [];
   return [
-    `With auto.offset.reset=latest, the default, new consumers skip the unread records of ${nameList(idsOf(behind))}.`,
+    `With auto.offset.reset=latest, the default of most clients other than Sluice's, new consumers skip the unread records of ${nameList(idsOf(behind))}.`,
   ];
 }
 

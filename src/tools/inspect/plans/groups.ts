@@ -142,9 +142,10 @@ export async function planReset(
     action: `reset the offsets of group ${group} in ${formatCounted(changes.length, 'partition')}`,
     targets: changes.map((change) => {
       const { topic, partition, current = null, next } = change;
-      return { topic, partition, currentOffset: current, newOffset: next, records: formatDistance(distanceOf(change)) };
+      const offsets = { topic, partition, currentOffset: current, newOffset: next };
+      // A queue's offsets also cover job state records, so a record count would be misleading.
+      return isShare ? offsets : { ...offsets, records: formatDistance(distanceOf(change)) };
     }),
-    // A queue's offsets also cover job state records, so a record count would be misleading.
     consequences: [
       ...(exists ? [] : [`There is no group ${group}, so this creates a consumer group.`]),
       ...(isShare ? [] : [summaryOf(changes)]),

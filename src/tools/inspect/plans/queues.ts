@@ -1,4 +1,4 @@
-/** Plans for creating queues and changing their settings and schedules. */
+/** Plans for creating queues and changing their settings. */
 
 import type { ConfigResource } from '../../../client/admin/configs.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
@@ -15,18 +15,14 @@ import {
   wantedConfigs,
 } from '../../../client/queue/queue-options.ts';
 import { QueueSetup } from '../../../client/queue/queue-setup.ts';
-import { messageOf, recoverWith, SluiceError } from '../../../common/base/errors.ts';
-import { checkUnambiguous, timesOf as scheduleTimesOf } from '../../../server/queues/jobs/schedule-times.ts';
-import type { NamedQueue } from '../job-search.ts';
-import { requireQueue, scheduleNotFound, withQueue } from '../jobs.ts';
+import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
+import { requireQueue } from '../jobs.ts';
 import { formatRateLimit } from '../views/queue.ts';
 import type { Plan } from './plan.ts';
-import { topicIdentity } from './preview.ts';
 import { rejectionOf } from './rejections.ts';
 
-/** The CLI also prints these two notes after the change. */
+/** The CLI also prints this note after the change. */
 export const AFTER_PAUSE = 'Its workers finish the jobs that they have already received.';
-export const AFTER_UNSCHEDULE = 'An application that declares it will recreate it.';
 const UNREADABLE_OPTIONS = 'Its current settings cannot be read. The given options replace them.';
 
 export async function planQueueCreation(cluster: Cluster, name: string, options: CreateQueueOptions): Promise<Plan> {
@@ -126,47 +122,4 @@ export function planRateLimit(group: string, limit: RateLimit | undefined): Plan
     action: `limit group ${group} to ${formatRateLimit(limit)}`,
     consequences: ['The limit is shared by all workers.'],
   };
-}
-
-/** `when` is a cron expression or an interval such as `every 1d`. */
-export async function planSchedule(
-  queue: NamedQueue,
-  schedule: Record<'name' | 'when' | 'value', string>,
-  { cron, timeZone = 'UTC' }: { readonly cron?: string; readonly timeZone?: string },
-): Promise<Plan> {
-  const times = await timesOf(queue, schedule.name);
-  const isUnchanged = times !== undefined && times[0] === cron && times[1] === timeZone;
-  return {
-    action: `${times === undefined ? 'add' : 'replace'} the schedule ${schedule.name} of queue ${queue.topic}`,
-    targets: [schedule],
-    refusal: cron === undefined || isUnchanged ? undefined : whyInvalid(cron, timeZone),
-    identity: { ...(await topicIdentity(queue.cluster, [queue.topic])), [`schedule ${schedule.name}`]: times },
-  };
-}
-
-/** Brokers have no dry run for schedules, so this repeats their checks. */
-function whyInvalid(cron: string, timeZone: string): string | undefined {
-  try {
-    checkUnambiguous({ cron, timeZone });
-    scheduleTimesOf({ cron, timeZone, everyMs: 0 });
-    return undefined;
-  } catch (error) {
-    return messageOf(error);
-  }
-}
-
-export async function planUnschedule(queue: NamedQueue, name: string): Promise<Plan> {
-  const times = await timesOf(queue, name);
-  if (times === undefined) throw scheduleNotFound(name);
-  return {
-    action: `remove the schedule ${name} of queue ${queue.topic}`,
-    consequences: ['Jobs that the schedule has already added are kept.', AFTER_UNSCHEDULE],
-    identity: { ...(await topicIdentity(queue.cluster, [queue.topic])), [`schedule ${name}`]: times },
-  };
-}
-
-/** Undefined if there is no such schedule. */
-async function timesOf({ cluster, topic, group }: NamedQueue, name: string) {
-  const found = (await withQueue(cluster, topic, group, (jobs) => jobs.schedules())).find((each) => each.name === name);
-  return found && [found.cron, found.timeZone, found.everyMs];
 }

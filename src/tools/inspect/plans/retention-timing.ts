@@ -14,12 +14,18 @@ interface LimitedTopic {
   readonly layout: readonly PartitionInfo[];
 }
 
+export interface RetentionTiming {
+  readonly sentences: readonly string[];
+  /** By topic, an upper bound of the records that are deleted now, or NaN if it is unknown. */
+  readonly deletedNow: ReadonlyMap<string, number>;
+}
+
 /** `losses` lists the partitions that exceed one of the `limits`. */
 export async function retentionTiming(
   cluster: Cluster,
   topics: readonly LimitedTopic[],
   { limits, losses }: { readonly limits: readonly EffectLoss[]; readonly losses: readonly RetentionLoss[] },
-): Promise<string[]> {
+): Promise<RetentionTiming> {
   const counts = await Promise.all(
     topics.map(async ({ topic, layout }) => {
       const outlines = await readOutlines(cluster, topic, layout);
@@ -28,11 +34,11 @@ export async function retentionTiming(
         const count = deletedNow(loss, outlines.get(loss.partition));
         byPartition.set(loss.partition, Math.max(count, byPartition.get(loss.partition) ?? 0));
       }
-      return [...byPartition.values()];
+      return [topic, byPartition.values().reduce((sum, each) => sum + each, 0)] as const;
     }),
   );
-  const count = counts.flat().reduce((sum, each) => sum + each, 0);
-  return [nowSentence(count), ...new Set(limits.map(laterSentence))];
+  const count = counts.reduce((sum, [, each]) => sum + each, 0);
+  return { sentences: [nowSentence(count), ...new Set(limits.map(laterSentence))], deletedNow: new Map(counts) };
 }
 
 /** An upper bound, or NaN if the partition is unavailable. Apache Kafka does not report its segments. */

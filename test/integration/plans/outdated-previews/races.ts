@@ -413,7 +413,7 @@ export const RACES: readonly Race[] = [
   {
     title: 'the schedule is replaced',
     requests: [
-      ['DELETE /queues/NAME/schedules/rare'],
+      ['DELETE /queues/NAME/schedules', { name: 'rare' }],
       ['POST /queues/NAME/schedules', { name: 'rare', value: '{}', cron: '0 0 29 2 *' }],
     ],
     commands: ['queues unschedule NAME rare'],
@@ -550,6 +550,13 @@ export const RACES: readonly Race[] = [
     prepare: all('topics create NAME --replica-assignment 1:2'),
     meanwhile: all(moveTo(2, 3), until('cluster reassignments --json', /^\[]/)),
     refused: outdated('partition \\S+'),
+  },
+  {
+    title: 'the broker gets another partition',
+    requests: [['POST /brokers/2/drain']],
+    prepare: all('topics create NAME --replica-assignment 2'),
+    meanwhile: all('topics create NAME-2 --replica-assignment 2'),
+    refused: outdated('the plan to drain broker 2'),
   },
   {
     title: 'a topic is created',

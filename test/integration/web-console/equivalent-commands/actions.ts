@@ -241,7 +241,8 @@ function queues(name: string, commands: EquivalentCommands): Action[] {
       };
     }),
     {
-      request: `DELETE /queues/${target.group}/schedules/rare?topic=${name}`,
+      request: `DELETE /queues/${target.group}/schedules?topic=${name}`,
+      body: { name: 'rare' },
       command: commands.unschedule(target, 'rare'),
       prepare: [...prepare, `queues schedule ${name} rare {} --every 300d`],
       observe: schedules,
@@ -524,5 +525,13 @@ function replicas(name: string, commands: EquivalentCommands): Action[] {
     await site.cluster.broker(4).stop();
     await site.client.admin().reassignPartitions([{ topic: name, partition: 0, replicas: [4] }]);
   };
-  return [move([1], [2], /^1 2$/), move([0, 1], [3], /^3 3$/), move([0], null, /^1 1$/, stuck)];
+  const drain: Action = {
+    request: 'POST /brokers/4/drain',
+    command: commands.drainBroker(4),
+    prepare: [`topics create ${name} --replica-assignment 1:4:2`],
+    observe: async (site) =>
+      `${await observe(site)}, ${(await site.client.admin().ongoingReassignments()).length} moving`,
+    expected: /^1,3,2, 0 moving$/,
+  };
+  return [move([1], [2], /^1 2$/), move([0, 1], [3], /^3 3$/), drain, move([0], null, /^1 1$/, stuck)];
 }

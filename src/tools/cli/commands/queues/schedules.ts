@@ -5,7 +5,7 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import { formatExactDuration } from '../../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
 import { checkedValue, scheduleNotFound, shownSchedule } from '../../../inspect/jobs.ts';
-import { AFTER_UNSCHEDULE, planSchedule, planUnschedule } from '../../../inspect/plans/queues.ts';
+import { AFTER_UNSCHEDULE, planSchedule, planUnschedule } from '../../../inspect/plans/schedules.ts';
 import { approve, type SafetyOptions } from '../../input/approve.ts';
 import { duration } from '../../input/times.ts';
 import { printJson, printMessage, printRows } from '../../output/output.ts';
@@ -38,9 +38,11 @@ export async function schedule(queue: string, name: string, text: string, flags:
   const [when, value, options] = [timesOf(flags), checkedValue(text, flags), jobOptionsOf(flags)];
   await onQueue(queue, flags, async (jobs, _, cluster) => {
     const shown = { name, when: flags.cron ?? `every ${flags.every}`, value: text };
-    const makePlan = () => planSchedule({ cluster, topic: queue, group: flags.group ?? queue }, shown, flags);
+    const encode = () => encodeValue(cluster, queue, value, flags);
+    const named = { cluster, topic: queue, group: flags.group ?? queue };
+    const makePlan = () => planSchedule(named, shown, { times: when, encode });
     if (!(await approve(flags, makePlan))) return;
-    await jobs.schedule(name, when, await encodeValue(cluster, queue, value, flags), options);
+    await jobs.schedule(name, when, await encode(), options);
     printDone(flags, { queue, name }, `Scheduled ${name}.`);
   });
 }

@@ -207,7 +207,7 @@ function planOfRegistration({ schemas, params, body }: ApiRequest): Promise<Plan
   const [subject, schema] = [params['name']!, schemaIn(body)];
   return schemas.ask(async (registry) => {
     const plan = planRegistration([{ subject }]);
-    if (await registry.find(subject, schema).catch(recoverWith(undefined))) return plan;
+    if (await registry.find(subject, schema).catch(recoverWith(undefined))) return { ...plan, targets: [] };
     return validated({ ...plan, refusal: await whyReadOnly(registry, subject) }, async () => {
       const { isCompatible } = await registry.check(subject, schema);
       if (!isCompatible) throw new SluiceError('SCHEMA_INCOMPATIBLE', `the schema is not compatible with ${subject}`);
@@ -218,8 +218,10 @@ function planOfRegistration({ schemas, params, body }: ApiRequest): Promise<Plan
 function registerSchema({ schemas, params, body }: ApiRequest): Promise<RegisteredVersion> {
   const [name, schema] = [params['name']!, schemaIn(body)];
   return schemas.change(async (registry) => {
+    const known = await registry.find(name, schema).catch(recoverWith(undefined));
     const { id, version, warnings } = await registry.register(name, schema);
-    return { id, version: version ?? (await registry.find(name, schema)).version, warnings };
+    const registered = { id, version: version ?? (await registry.find(name, schema)).version, warnings };
+    return registered.version === known?.version ? { ...registered, isUnchanged: true } : registered;
   });
 }
 

@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { fields, flag, listOf, text, wholeNumber } from '../../../../client/base/arguments.ts';
 import type { JobStateName, ScheduleTimes } from '../../../../client/queue/queue.ts';
-import { SluiceError } from '../../../../common/base/errors.ts';
+import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { stringifyWithBigints } from '../../../../common/base/text/json-number.ts';
 import { formatExactDuration } from '../../../../common/base/text/quantities.ts';
 import { partitionName } from '../../../../common/base/units.ts';
@@ -11,6 +11,7 @@ import { positionOf } from '../../../../common/records/job-headers.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
 import {
   cancelJobs,
+  findFinishedRetry,
   findJobs,
   type JobChange,
   listStoredJobs,
@@ -37,10 +38,9 @@ import {
   planQueueCreation,
   planRateLimit,
   planResume,
-  planSchedule,
-  planUnschedule,
 } from '../../../inspect/plans/queues.ts';
 import { validated } from '../../../inspect/plans/rejections.ts';
+import { planSchedule, planUnschedule } from '../../../inspect/plans/schedules.ts';
 import type {
   AddJobRequest,
   AddJobResponse,
@@ -112,8 +112,8 @@ export const jobRoutes: readonly Route[] = [
   { method: 'POST', path: '/api/queues/:id/schedules', plan: planOfSchedule, handle: schedule },
   {
     method: 'DELETE',
-    path: '/api/queues/:id/schedules/:name',
-    plan: (request) => planUnschedule(queueOf(request), request.params['name']!),
+    path: '/api/queues/:id/schedules',
+    plan: (request) => planUnschedule(queueOf(request), scheduleNameOf(request)),
     handle: unschedule,
   },
 ];
@@ -218,8 +218,12 @@ async function listJobs(request: ApiRequest): Promise<JobList> {
 async function readJob(request: ApiRequest): Promise<JobDetails> {
   const id = request.query.get('id') ?? '';
   await checkLeaders(request, id);
-  const job = (await findJobs(queueOf(request), [id], request.query.getAll('at'))).get(id);
-  if (job === undefined) throw jobNotFound(id, 'job');
+  const found = (await findJobs(queueOf(request), [id], request.query.getAll('at'))).get(id);
+  if (found === undefined) throw jobNotFound(id, 'job');
+  // A plain topic has dead letters too, but its leaders track no jobs.
+  const retry =
+    found.letter?.isHandled && (await findFinishedRetry(queueOf(request), found).catch(recoverWith(undefined)));
+  const job = retry || found;
   const { value, failures = [], letter } = job;
   return {
     ...(await decodedJobs(request, [job], MAX_FOUND_CHARS))[0]!,
@@ -306,9 +310,10 @@ async function schedule(request: ApiRequest): Promise<object> {
 }
 
 function planOfSchedule(request: ApiRequest): Promise<Plan> {
-  const { name, value, everyMs = 0, ...times } = scheduleOf(request);
-  const when = times.cron ?? `every ${formatExactDuration(everyMs)}`;
-  return planSchedule(queueOf(request), { name, when, value }, times);
+  const { name, value, ...times } = scheduleOf(request);
+  const when = times.cron ?? `every ${formatExactDuration(times.everyMs ?? 0)}`;
+  const encode = () => checkedValue(value, {}, '');
+  return planSchedule(queueOf(request), { name, when, value }, { times: times as ScheduleTimes, encode });
 }
 
 function scheduleOf({ body }: ApiRequest): ScheduleRequest {
@@ -319,8 +324,12 @@ function scheduleOf({ body }: ApiRequest): ScheduleRequest {
   );
 }
 
+function scheduleNameOf({ body }: ApiRequest): string {
+  return checkedBody<Pick<ScheduleRequest, 'name'>>(body, { name: text }, {}).name;
+}
+
 function unschedule(request: ApiRequest): Promise<object> {
-  const name = request.params['name']!;
+  const name = scheduleNameOf(request);
   return change(request, async (queue) => {
     if (!(await queue.unschedule(name))) throw scheduleNotFound(name);
   });

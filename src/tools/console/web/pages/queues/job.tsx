@@ -100,7 +100,7 @@ function factsOf(job: JobDetails): Fact[] {
   const time = (at: number | null) => (at === null ? null : formatZonedTime(at));
   const name = (text: string | null) => (text === null ? null : <Name>{text}</Name>);
   const facts: Fact[] = [
-    ['State', <Badge tone={tone}>{title}</Badge>],
+    ['State', job.letter?.isHandled ? <Badge tone="quiet">Handled</Badge> : <Badge tone={tone}>{title}</Badge>],
     ['Name', name(job.name)],
     ['Key', name(job.key)],
     ['Attempts', job.attempts],

@@ -70,7 +70,7 @@ export function Schedules({ target }: { target: QueueTarget }) {
           action="Remove schedule"
           isDangerous
           command={commands.value.unschedule(target, removed)}
-          change={{ method: 'DELETE', url: queueUrl(target, ['schedules', removed]) }}
+          change={{ method: 'DELETE', url: queueUrl(target, ['schedules']), body: { name: removed } }}
           done="Removed the schedule."
           onClose={() => remove(undefined)}
         />

@@ -2,7 +2,7 @@ import { useLayoutEffect } from 'preact/hooks';
 import { stringifyExactJson } from '../../../../../common/schemas/exact-json.ts';
 import { fieldsIn, plainName } from '../../../../inspect/search/field-names.ts';
 import type { BrowsedRecord, RecordData } from '../../../api/api-types.ts';
-import { setQuery } from '../../browser/location.ts';
+import { location, setQuery } from '../../browser/location.ts';
 import { type Column, Table } from '../../components/table.tsx';
 import { Badge } from '../../components/text.tsx';
 import { formatTimestamp, UNKNOWN } from '../../model/format.ts';
@@ -149,6 +149,8 @@ const POSITION_COLUMNS: readonly Column<BrowsedRecord>[] = [
       <button
         type="button"
         id={`record-${positionOf(record)}`}
+        // Tab leads from the open record's row to its panel. The arrow keys reach the other rows.
+        tabIndex={[undefined, positionOf(record)].includes(location.value.query['record']) ? 0 : -1}
         class="text-button"
         aria-label={`Record ${record.offset} of partition ${record.partition}`}
       >

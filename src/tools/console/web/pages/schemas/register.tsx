@@ -49,9 +49,10 @@ export function RegisterDialog({ subject: given, base, onClose }: RegisterDialog
       change={{ method: 'POST', url: buildUrl(['api', 'subjects', subject, 'versions']), body }}
       hasOwnTable
       onApply={register}
-      done={({ version, id, warnings }) =>
-        [`Registered as version ${version}, with id ${id}.`, ...warningLines(warnings)].join(' ')
-      }
+      done={({ version, id, isUnchanged, warnings }) => {
+        const outcome = isUnchanged ? 'Nothing was changed: the schema is already' : 'Registered as';
+        return [`${outcome} version ${version}, with id ${id}.`, ...warningLines(warnings)].join(' ');
+      }}
       onClose={onClose}
     >
       {given === undefined && (
