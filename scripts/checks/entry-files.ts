@@ -32,7 +32,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     send-buffer sender`,
   'client/public': `client producing-client startup-check admin/admin admin/admin-arguments admin/cluster-state
     admin/mirror-arguments admin/reassignment-plan`,
-  'client/queue': `job job-lookup job-queue job-record queue queue-leaders queue-options queue-setup
+  'client/queue': `job job-lookup job-queue job-record queue queue-leaders queue-options queue-setup schedules
     admin/dead-letter-topic admin/dead-letters admin/limits admin/queue-counts admin/queues admin/redrive
     admin/redrive-destinations`,
   'client/schemas': `cluster-credentials copy-value find-registry load-schema built-in-registry protobuf-types record-decoder
