@@ -57,6 +57,7 @@ function processTerm(term: string): string {
     several: 'multipl',
     retriev: 'read',
     unabl: 'cannot',
+    healthy: 'health',
     remov: 'delet',
     publish: 'send',
     sent: 'send',

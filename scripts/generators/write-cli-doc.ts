@@ -233,7 +233,7 @@ these cases, the container image's \`kafka-console-consumer --timeout-ms\` print
 
 ## Offsets
 
-\`consume --offset\` accepts a single offset or a range \`FROM:UNTIL\`, where \`UNTIL\` is exclusive. \`FROM:\` reads to the
+To read from a specific offset or timestamp, use \`consume --offset\`, and add \`--partition\` for a single partition. It accepts a single offset or a range \`FROM:UNTIL\`, where \`UNTIL\` is exclusive. \`FROM:\` reads to the
 current end of the log, and \`:UNTIL\` reads from the beginning.
 
 | offset | description |
@@ -245,6 +245,11 @@ current end of the log, and \`:UNTIL\` reads from the beginning.
 | \`@1795161433842\`, \`@1795161433\` | the first record at or after this Unix timestamp, in milliseconds or in seconds (9 or 10 digits) |
 | \`@-1h30m\` | the first record of the last 90 minutes; units are \`ms\`, \`s\`, \`m\`, \`h\`, \`d\`, \`w\`; ISO 8601 durations such as \`PT1H30M\` also work |
 
+Without \`--offset\`, \`consume\` prints only new records, but \`consume --group\` starts at the oldest record of each partition that has no
+committed offset.
+
+### Get the last message, or the last N messages
+
 \`--offset -10\` applies to each partition. To see the newest records of a whole topic, use \`--tail\`:
 
 \`\`\`sh
@@ -254,9 +259,6 @@ sluice consume orders --tail 10
 \`--tail 10\` takes the last 10 records of each partition, prints the newest 10 of them in timestamp order, and exits.
 Filters such as \`--grep\` apply to those 10 records. \`--tail\` sorts in memory, so it is limited to 100,000 records and
 128 MiB. It cannot be combined with \`--group\`, \`--offset\` or \`--from-beginning\`.
-
-Without \`--offset\`, \`consume\` prints only new records, but \`consume --group\` starts at the oldest record of each partition that has no
-committed offset.
 
 ## Open transactions
 
@@ -359,6 +361,10 @@ not valid UTF-8 are printed as \`{"base64": "..."}\`.
 such text, each line is a record. \`produce\` rejects a template whose separators can occur in an encoded field, such as
 \`%k{base64}=%v\`. Plain \`%k\` and \`%v\` are not escaped, so use them only for data that does not contain the separators.
 Only \`{json}\` tells null from empty. To copy any record exactly, including its headers, use \`--format json\`.
+
+### Print the key, headers and timestamp of a record
+
+\`consume\` prints only values by default. To see more, pass \`--json\`, or a template such as \`--format '%T{iso} %k %h %v\\n'\`.
 
 ### Binary keys and values
 

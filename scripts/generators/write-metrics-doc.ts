@@ -7,7 +7,8 @@ import { writeGenerated } from './generated-page.ts';
 
 const HEAD = `# Monitoring and metrics
 
-Each broker has built-in Prometheus metrics and health checks, so you do not need an exporter. This page explains how to
+Each broker has built-in Prometheus metrics and health checks, so you do not need an exporter. There is no JMX port to enable,
+because Sluice does not run on a JVM. This page explains how to
 monitor a cluster and lists every alert and metric. By default, \`sluice start\` serves these HTTP endpoints on localhost,
 on the broker port minus 1000:
 
