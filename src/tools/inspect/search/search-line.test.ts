@@ -61,6 +61,18 @@ test('search text such as field=value yields a suggested filter condition', () =
   assert.equal(intendedCondition('Kunden-Nr. == "004242"'), 'value["Kunden-Nr."] == "004242"');
   assert.equal(intendedCondition('value.Kunden-Nr.=004242'), 'value["Kunden-Nr."] == "004242"');
   assert.equal(intendedCondition('Preis (€) >= 9.5'), 'value["Preis (€)"] >= 9.5');
-  for (const text of ['lamp', 'https://example.com/?a=b', 'https://example.com', 'dG9rZW4==', 'a='])
+  assert.equal(intendedCondition('Order ID == 7 || Order ID == 8'), 'value["Order ID"] == 7 || value["Order ID"] == 8');
+  assert.deepEqual(
+    parseSearchLine(intendedCondition('Kunden-Nr. == "a && b" && betrag>3')!).filter,
+    'value["Kunden-Nr."] == "a && b" && value.betrag > 3',
+  );
+  for (const text of [
+    'lamp',
+    'Order ID == 7 && paid',
+    'https://example.com/?a=b',
+    'https://example.com',
+    'dG9rZW4==',
+    'a=',
+  ])
     assert.equal(intendedCondition(text), undefined);
 });

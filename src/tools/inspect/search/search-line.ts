@@ -70,9 +70,24 @@ const FIELD_AND_VALUE = new RegExp(String.raw`^(${LOOSE_FIELD})\s*([=!<>]=|[=:<>
 /** A spreadsheet's column can have any name, such as `Kunden-Nr.` or `Price (net)`. */
 const COLUMN_AND_VALUE = /^(?:value\.)?([\p{L}\p{N}_#%][^=!<>:"'[\]]*)([=!<>]=|[=<>])\s*(?![=\s])(.+)$/u;
 const LITERAL = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?|true|false|null|"(?:[^"\\]|\\.)*"|'[^'\\]*')$/;
+/** A quoted text is matched as a whole, so that an operator inside it is not. */
+const QUOTED_OR_CONNECTIVE = /"(?:[^"\\]|\\.)*"?| (&&|\|\|) /g;
 
 /** The condition that a text such as `order=7`, `total>97` or `Order ID == 5` probably means. */
 export function intendedCondition(text: string): string | undefined {
+  const connectives = [...text.matchAll(QUOTED_OR_CONNECTIVE)].filter((match) => match[1] !== undefined);
+  let condition = '';
+  let start = 0;
+  for (const { 0: connective, index } of [...connectives, { 0: '', index: text.length }]) {
+    const comparison = intendedComparison(text.slice(start, index).trim());
+    if (comparison === undefined) return undefined;
+    condition += comparison + connective;
+    start = index + connective.length;
+  }
+  return condition;
+}
+
+function intendedComparison(text: string): string | undefined {
   const asPath = FIELD_AND_VALUE.exec(text);
   const [, field = '', operator = '', value] = asPath ?? COLUMN_AND_VALUE.exec(text) ?? [];
   if (value === undefined) return undefined;
