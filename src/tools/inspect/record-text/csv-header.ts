@@ -3,6 +3,7 @@ import { type Int64, parseInt64 } from '../../../common/base/bytes/int64.ts';
 import { clipText } from '../../../common/base/text/clip-text.ts';
 import { wholeNumberFromJson } from '../../../common/base/text/json-number.ts';
 import { parseDate } from '../../../common/base/text/parse-date.ts';
+import { dataKindOf, isNumberedHeader } from './csv-evidence.ts';
 import { badInput, checkMilliseconds, type InputRecord, type InputTerms } from './input-record.ts';
 import { bytesFromBase64, headersFromJson } from './json-record.ts';
 
@@ -49,9 +50,6 @@ type RecordColumn = 'partition' | 'offset' | 'timestamp' | 'key' | 'value' | 'he
 const RECORD_COLUMNS = ['partition', 'offset', 'timestamp', 'key', 'value', 'headers'];
 /** As in Excel and LibreOffice. */
 const MAX_COLUMNS = 16_384;
-const NUMBER = /^[+-]?[.,]?\d[\d.,]*(?:e[+-]?\d+)?$/i;
-const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
-const ISO_DAY = /^\d{4}-\d\d-\d\d/;
 /** What an export writes. */
 const ISO_TIME = /^2\d{3}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
 const BASE64 = 'base64:';
@@ -67,7 +65,7 @@ export function readHeader(cells: readonly string[], options: CsvOptions): CsvHe
     throw badInput(`the first row has more than ${MAX_COLUMNS} columns`, 'Check that the file is CSV.');
   const columns = cells.map((name) => name.trim());
   const names = columns.filter((name) => name !== '');
-  if (options.columns === undefined) checkIsHeader(columns[0] ?? '', names[0] ?? '', options.terms);
+  if (options.columns === undefined && !isNumberedHeader(columns)) checkIsHeader(columns, options.terms);
   const kind = options.rows ?? kindOf(names, options.terms);
   const compared = kind === 'records' ? columns.map((name) => name.toLowerCase()) : columns;
   const seen = new Set<string>();
@@ -82,14 +80,16 @@ export function readHeader(cells: readonly string[], options: CsvOptions): CsvHe
 }
 
 /** Only the very first cell counts for a date, because a table may well have one column per day. */
-function checkIsHeader(firstCell: string, firstName: string, terms: InputTerms): void {
-  const isDate = ISO_DAY.test(firstCell) && parseDate(firstCell) !== undefined;
-  const what = NUMBER.test(firstName) ? 'number' : isDate ? 'date' : UUID.test(firstCell) ? 'UUID' : undefined;
-  if (what === undefined) return;
-  throw badInput(
-    `the first row must be a header, but it begins with the ${what} ${clipText(firstName)}`,
-    `If the file has no header, set ${terms.columns} to the names, as in id,name,price. If this row is the header, set it to ${FIRST_ROW}.`,
-  );
+export function checkIsHeader(columns: readonly string[], terms: InputTerms): void {
+  const first = columns.find((name) => name !== '') ?? '';
+  const kind = dataKindOf(first);
+  if (kind === undefined || (kind !== 'number' && columns[0] === '')) return;
+  const message = `the first row must be a header, but it begins with the ${kind} ${clipText(first)}`;
+  throw badInput(message, headerRemedy(terms));
+}
+
+export function headerRemedy({ columns }: InputTerms): string {
+  return `If the file has no header, set ${columns} to the names, as in id,name,price. If the first row is the header, set it to ${FIRST_ROW}.`;
 }
 
 function kindOf(names: readonly string[], terms: InputTerms): RowKind {

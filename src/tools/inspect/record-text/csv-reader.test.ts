@@ -74,6 +74,8 @@ test('a malformed file is rejected with the line', async () => {
     ['Orders,,\nid,name,x\n1,a,b', /^2: .*title/],
     ['Orders\r\nid;name\r\n1;a', /^2: .*title/],
     ['# Orders\n# March\nid|name\n1|a\n', /^4: .*title.*--columns to first-row/],
+    ['Orders\nid|name\n1|a\n', /^3: .*title/],
+    ['```csv\ncity|country\nOslo|Norway\n', /^3: .*title/],
     ['Orders, March\nid;name\n1;a', /^2: .*title/],
     ['\n4711,lamp\n', /^2: the first row must be a header, but it begins with the number 4711/],
     ['id,name,id\n', /^1: the column "id" occurs twice/],
@@ -82,6 +84,7 @@ test('a malformed file is rejected with the line', async () => {
     ['"2026-01-08 09:00:00+01"|lamp\n', /^1: .* begins with the date/],
     ['0A5C1F3E-7b2d-4c8a-9e61-000000000001\n', /^1: .* begins with the UUID/],
     ['1,a,b\n', /^1: column 3 has data, but no name in --columns/, { columns: 'id,name' }],
+    ['1;a\n', /^1: column 2 has data, .*separate the names with commas/, { columns: 'id;name' }],
     ['1|a, b\n', /^1: the separator could be "," or "\|"/, { columns: 'id,name' }],
     [',index\n0,a', /^2: column 1 has data, .*"index" is taken.*index=False/],
     [',partition,offset,timestamp,key,value,headers\n0,0,0,,k,v,', /^2: this export has gained .*pandas/],
@@ -122,12 +125,55 @@ test('an unnamed first column is the index, if it has values', async () => {
   }
 });
 
+test('the exports of pandas and R need no confirmation, whatever their index is', async () => {
+  for (const text of [
+    ',city\n17,Oslo\n3,Rome',
+    ',city\n2026-01-08,Oslo\n2026-01-09,Rome',
+    ',country,2025,2026\n0,Peru,1,2\n1,Chad,3,4',
+    '"","country","2025"\n"1","Peru",1\n"2","Chad",3',
+    ',price\ncount,2.0\nmean,9.5',
+    '"","mpg"\n"Mazda RX4",21\n"Valiant",18.1',
+    ',0\n0,a\n1,b',
+    ',0,1\n0,0.5,0.7\n1,0.1,0.2',
+  ])
+    assert.equal((await read(text)).filter((result) => /^,\{"index":/.test(String(result))).length, 2, text);
+});
+
+test('data or a title that begins with an empty cell does not pass for a header with an index', async () => {
+  for (const [text, line] of [
+    [',Smith,Oslo\nDr,Jones,Bergen', 2],
+    [',Smith,2026-01-08,19.90\n17,Jones,2026-01-09,5', 2],
+    [',Smith,Oslo\n,Lee,Rome\nDr,Jones,Bergen', 3],
+    [',Smith,Oslo\n17,Jones,Bergen\n,Lee,Rome', 3],
+    [',Sales report\nid,name\n1,a', 2],
+    [',Q1,Q2\nregion,sales,sales\nnorth,1,2', 2],
+    [',0\n,5', 2],
+  ] as const) {
+    assert.match(String((await read(text)).at(-1)), new RegExp(`^${line}: .*no header.*first-row`), text);
+    assert.ok((await read(text, { columns: 'first-row' })).every(Array.isArray), text);
+  }
+});
+
+test('the values of a one-column file may contain pipes', async () => {
+  for (const text of [
+    'genres\nComedy|Romance\nAction|Drama',
+    'Page title\nHome | Acme\nAbout | Acme',
+    'user_id\nauth0|5f7c8ec7\ngoogle-oauth2|1034',
+    'line\n2026-01-08|INFO|started\n2026-01-09|WARN|17',
+  ])
+    assert.equal((await read(text)).filter(Array.isArray).length, 2, text);
+});
+
+test('a header that differs from the given names only in case is not data', async () => {
+  assert.deepEqual(await read('Day,Item\n1,a', { columns: 'day,item' }), [[null, '{"day":"1","item":"a"}']]);
+});
+
 test('a pipe separates only a header without another separator', async () => {
   assert.deepEqual(await read('id|"a,b"\n1|x, y'), [[null, '{"id":"1","a,b":"x, y"}']]);
   assert.deepEqual(await read('a|b|c,d\n1|2,3'), [[null, '{"a|b|c":"1|2","d":"3"}']]);
   assert.deepEqual(await read('"a|b"\n1|2'), [[null, '{"a|b":"1|2"}']]);
   assert.equal((await read('title\na | b\nc\nd | e\nf | g')).filter(Array.isArray).length, 4);
-  assert.equal((await read('genres\na|b\nc|d', { columns: 'first-row' })).filter(Array.isArray).length, 2);
+  assert.equal((await read('genres\na|b\nc|1', { columns: 'first-row' })).filter(Array.isArray).length, 2);
 });
 
 test('a table keeps every row and cell, with any separator, with or without a header or an index', async () => {
@@ -145,7 +191,8 @@ test('a table keeps every row and cell, with any separator, with or without a he
       const lines = rows.map((row) => row.map((text) => `"${text.replaceAll('"', '""')}"`).join(separator));
       const text = [...(header ? [header.join(separator)] : []), ...lines].join('\n');
       const expected = rows.map(([a, b]) => [null, JSON.stringify({ [header?.[0] === '' ? 'index' : 'a']: a, b })]);
-      assert.deepEqual(await read(text, header ? {} : { columns: 'a,b' }), expected);
+      const columns = header === undefined ? 'a,b' : header[0] === '' ? 'first-row' : undefined;
+      assert.deepEqual(await read(text, { columns }), expected);
     }),
   );
 });

@@ -1,7 +1,16 @@
 /** Reads the rows of a CSV file, and checks them against its header. */
 import { clipText } from '../../../common/base/text/clip-text.ts';
 import { CsvRows } from '../../../common/base/text/csv-rows.ts';
-import { type CsvHeader, type CsvOptions, givenColumns, INDEX, readHeader } from './csv-header.ts';
+import { isHeaderWithIndex, isTableBelow } from './csv-evidence.ts';
+import {
+  type CsvHeader,
+  type CsvOptions,
+  checkIsHeader,
+  givenColumns,
+  headerRemedy,
+  INDEX,
+  readHeader,
+} from './csv-header.ts';
 import { inputLimits } from './input-limits.ts';
 import { checkIsText, checkUtf8, numberedLines } from './input-lines.ts';
 import { badInput, failedRow, type InputRow } from './input-record.ts';
@@ -15,10 +24,13 @@ export interface CsvReadOptions extends CsvOptions {
 const SHAPE_REMEDY =
   'The first row must name all columns, so delete any title above the header. Use one separator in all rows, and put cells with separators or line breaks in double quotes.';
 
+const NAMES_REMEDY = 'Give one name for each column, and separate the names with commas.';
+
 const WITHOUT_INDEX = 'write the file with index=False in pandas, or row.names=FALSE in R';
 
 /** Rows of a larger batch outlive the young generation, which doubles the time and the memory. */
 const MAX_BATCH_ROWS = 256;
+const MAX_COMPARED_CELLS = 1000;
 
 /** Yields batches of rows, and the number of bytes that they took. An invalid row is the last one. */
 export async function* readCsv(
@@ -47,16 +59,23 @@ export async function* readCsv(
   }
 }
 
+/** Where the column names come from, for error messages. */
+interface NameSource {
+  readonly place: string;
+  /** For a row that does not fit the names. */
+  readonly remedy: string;
+}
+
 /** Collects the rows of a file, line by line. */
 class CsvParser {
   readonly #options: CsvReadOptions;
   readonly #csv: CsvRows;
   #header: CsvHeader | undefined;
-  /** Where the names come from, for error messages. */
-  #headerPlace = '';
-  #isAnnounced = false;
-  /** In a file with one column, the pipes of the first row that has any, until the next row is compared with it. */
-  #firstPipes: number | 'compared' = 0;
+  #source: NameSource = { place: '', remedy: '' };
+  /** Undefined until the first row below the header. */
+  #hasIndex: boolean | undefined;
+  /** In a file with one column, the parts of the first row that has pipes, until the next row is compared with it. */
+  #firstPiped: readonly string[] | 'compared' | undefined;
   /** The first line of the current row. */
   #rowLine = 1;
   #batch = { rows: [] as InputRow[], bytes: 0 };
@@ -83,40 +102,59 @@ class CsvParser {
     if (this.#header === undefined) {
       const given = givenColumns(this.#options);
       this.#header = readHeader(given ?? cells, this.#options);
-      this.#headerPlace = given ? this.#options.terms.columns : `the header on line ${this.#rowLine}`;
-      if (given === undefined || isHeader(cells, this.#header)) return;
+      this.#source = given
+        ? { place: this.#options.terms.columns, remedy: NAMES_REMEDY }
+        : { place: `the header on line ${this.#rowLine}`, remedy: SHAPE_REMEDY };
+      if (given === undefined || isHeader(lowercase(cells), lowercase(this.#header.columns))) return;
     }
     const header = this.#header;
     if (header.kind === 'objects' && cells.every((cell) => cell === '')) return;
-    if (header.kind === 'objects' && this.#csv.separator === undefined) this.#checkSingleCell(cells[0]!, lastLine);
-    checkCells(cells, header, this.#headerPlace);
-    if (!this.#isAnnounced) this.#announce(header, header.allowsIndex && cells[0]!.trim() !== '');
+    if (header.kind === 'objects' && this.#csv.separator === undefined)
+      this.#checkSingleCell(cells[0]!, lastLine, header);
+    checkCells(cells, header, this.#source);
+    if (header.allowsIndex && this.#options.columns === undefined) this.#checkIndex(cells, lastLine, header);
+    if (this.#hasIndex === undefined) this.#announce(header, header.allowsIndex && cells[0]!.trim() !== '');
     this.#batch.rows.push({ line: this.#rowLine, read: () => header.toRecord(cells) });
   }
 
+  /** Data or a title can begin with an empty cell too, and would pass for a header with an index. */
+  #checkIndex(cells: readonly string[], line: string, { columns }: CsvHeader): void {
+    const { terms } = this.#options;
+    const hasIndex = cells[0]!.trim() !== '';
+    if (this.#hasIndex === hasIndex) return;
+    const isFirst = this.#hasIndex === undefined;
+    if (isFirst && !hasIndex) checkIsHeader(columns, terms);
+    else if (!isFirst || !isHeaderWithIndex(columns, cells, line)) {
+      const why = isFirst ? 'that row may be data or a title' : 'only some rows have a value there';
+      const message = `column 1 has no name in ${this.#source.place}, and ${why}`;
+      throw badInput(message, `Delete any title above the header. ${headerRemedy(terms)}`);
+    }
+  }
+
   /** A title has no separator, so the rows below it would pass for one column. */
-  #checkSingleCell(cell: string, line: string): void {
+  #checkSingleCell(cell: string, line: string, { names }: CsvHeader): void {
     const isQuoted = !line.startsWith(cell);
-    const message = `the row has several cells, but ${this.#headerPlace} has only one`;
-    if (!isQuoted && /[;\t]/.test(cell)) throw badInput(message, SHAPE_REMEDY);
-    if (this.#firstPipes === 'compared' || this.#options.columns !== undefined) return;
+    const message = `the row has several cells, but ${this.#source.place} has only one`;
+    if (!isQuoted && /[;\t]/.test(cell)) throw badInput(message, this.#source.remedy);
+    if (this.#firstPiped === 'compared' || this.#options.columns !== undefined) return;
     // Pipes also occur in text, so it takes what looks like a header and its first row.
-    const pipes = isQuoted ? 0 : cell.length - cell.replaceAll('|', '').length;
-    if (pipes > 0 && pipes === this.#firstPipes) {
+    const parts = isQuoted ? [cell] : cell.split('|', MAX_COMPARED_CELLS);
+    if (this.#firstPiped !== undefined && isTableBelow(names[0] ?? '', this.#firstPiped, parts)) {
       const asText = `If the file has one column, set ${this.#options.terms.columns} to first-row.`;
       throw badInput(message, `Delete any title above the header. ${asText}`);
     }
-    this.#firstPipes = this.#firstPipes === 0 ? pipes : 'compared';
+    if (this.#firstPiped !== undefined) this.#firstPiped = 'compared';
+    else if (parts.length > 1) this.#firstPiped = parts;
   }
 
   #announce({ kind, names }: CsvHeader, hasIndex: boolean): void {
-    this.#isAnnounced = true;
+    this.#hasIndex = hasIndex;
     this.#options.onHeader?.({ kind, names: hasIndex ? [INDEX, ...names] : names });
   }
 
   end(): void {
     this.#csv.end();
-    if (!this.#isAnnounced && this.#header !== undefined) this.#announce(this.#header, false);
+    if (this.#hasIndex === undefined && this.#header !== undefined) this.#announce(this.#header, false);
   }
 
   fail(error: unknown): void {
@@ -134,10 +172,10 @@ class CsvParser {
   }
 }
 
-function checkCells(cells: readonly string[], header: CsvHeader, headerPlace: string): void {
+function checkCells(cells: readonly string[], header: CsvHeader, { place, remedy }: NameSource): void {
   const { kind, names, columns, allowsIndex, minCells } = header;
   if (cells.length < minCells) {
-    throw badInput(`the row ends before the column "${clipText(columns[minCells - 1]!)}"`, SHAPE_REMEDY);
+    throw badInput(`the row ends before the column "${clipText(columns[minCells - 1]!)}"`, remedy);
   }
   const unnamed = cells.findIndex((cell, at) => !columns[at] && cell.trim() !== '' && !(at === 0 && allowsIndex));
   if (unnamed === 0 && kind === 'records') {
@@ -145,14 +183,18 @@ function checkCells(cells: readonly string[], header: CsvHeader, headerPlace: st
     throw badInput(message, `Delete that column, or ${WITHOUT_INDEX}.`);
   }
   if (unnamed === 0 && names.includes(INDEX)) {
-    const message = `column 1 has data, but no name in ${headerPlace}, and the name "${INDEX}" is taken`;
+    const message = `column 1 has data, but no name in ${place}, and the name "${INDEX}" is taken`;
     throw badInput(message, `Name that column, or ${WITHOUT_INDEX}.`);
   }
-  if (unnamed !== -1) throw badInput(`column ${unnamed + 1} has data, but no name in ${headerPlace}`, SHAPE_REMEDY);
-  if (names.length > 1 && isHeader(cells, header)) throw badInput('the row repeats the header', 'Delete this row.');
+  if (unnamed !== -1) throw badInput(`column ${unnamed + 1} has data, but no name in ${place}`, remedy);
+  if (names.length > 1 && isHeader(cells, columns)) throw badInput('the row repeats the header', 'Delete this row.');
 }
 
 /** The first cell of a file that was appended can begin with a byte-order mark, which `trim` removes. */
-function isHeader(cells: readonly string[], { columns }: CsvHeader): boolean {
+function isHeader(cells: readonly string[], columns: readonly string[]): boolean {
   return columns.every((name, at) => cells[at]?.trim() === name);
+}
+
+function lowercase(texts: readonly string[]): string[] {
+  return texts.map((text) => text.toLowerCase());
 }
