@@ -2,20 +2,31 @@
  * Keeps an application that forgot `tls` from sending its secrets over the network. SCRAM is exempt, because it never sends
  * the password.
  */
+import { isIP } from 'node:net';
+import { SluiceError } from '../../common/base/errors.ts';
 import { isLoopback } from '../../common/base/ip-address.ts';
-import type { ChannelOptions } from '../../common/network/channel.ts';
+import type { Channel } from '../../common/network/channel.ts';
+import type { SaslLogin } from '../../common/network/sasl-login.ts';
 import { OAUTHBEARER } from '../../common/security/sasl/oauthbearer.ts';
-import { type Endpoint, formatEndpoint } from './bootstrap.ts';
+import { formatEndpoint } from './bootstrap.ts';
 import { invalidOption } from './errors.ts';
 
 const SECRETS: Readonly<Record<string, string>> = { PLAIN: 'PLAIN password', [OAUTHBEARER]: 'bearer token' };
 
-/** Applies to every connection, because a local bootstrap server may advertise remote brokers. Throws INVALID_OPTION. */
-export function checkBrokerIsSafe(endpoint: Endpoint, { tls, sasl }: Pick<ChannelOptions, 'tls' | 'sasl'>): void {
-  const secret = sasl && SECRETS[sasl.mechanism];
-  if (secret === undefined || tls || isLoopback(endpoint.host)) return;
+/**
+ * Applies to every connection without TLS, because a local bootstrap server may advertise remote brokers. A host name such as
+ * `kafka` often leads to loopback in development, so the connection's address decides. Throws INVALID_OPTION.
+ */
+export function checkBrokerIsSafe(channel: Channel, { mechanism }: SaslLogin): void {
+  const { host, remoteAddress = host } = channel;
+  const secret = SECRETS[mechanism];
+  if (secret === undefined || isLoopback(host) || isLoopback(remoteAddress)) return;
+  const broker = formatEndpoint(channel);
+  // A connection that was reset at once has no address.
+  if (isIP(remoteAddress) === 0)
+    throw new SluiceError('BROKER_DISCONNECTED', `the broker at ${broker} closed the connection`, { retriable: true });
   throw invalidOption(
-    `the ${secret} was not sent to ${formatEndpoint(endpoint)}, because it would cross the network in cleartext`,
+    `the ${secret} was not sent to ${broker}, because it would cross the network in cleartext`,
     'Set tls: {} to encrypt the connection. If the listener has no TLS and you trust the network, set tls: false.',
   );
 }

@@ -4,13 +4,14 @@ import type { Backoff } from '../../common/base/scheduling/waiting.ts';
 import type { ChannelOptions } from '../../common/network/channel.ts';
 import { anObject, atLeast, checkOptions, either, flag, must, oneOf, text } from './arguments.ts';
 import { type Endpoint, parseBootstrapServers } from './bootstrap.ts';
+import { checkBrokerIsSafe } from './cleartext.ts';
 import { type ClientLogger, clientLogger } from './client-log.ts';
 import { loginWith, type SaslCredentials } from './credentials.ts';
 
 /** Options that all connections of a client share. */
 export type ConnectionOptions = Pick<
   ChannelOptions,
-  'clientId' | 'connectTimeoutMs' | 'requestTimeoutMs' | 'tls' | 'sasl'
+  'clientId' | 'connectTimeoutMs' | 'requestTimeoutMs' | 'tls' | 'sasl' | 'checkPeer'
 >;
 
 export interface ClusterOptions {
@@ -116,8 +117,10 @@ export function resolveClusterOptions(
     },
     ['brokers'],
   );
+  const bootstrap = needsBootstrap ? parseBootstrapServers(bootstrapServers) : [];
+  const tls = tlsOf({ bootstrapServers, tls: options.tls });
   return {
-    bootstrap: needsBootstrap ? parseBootstrapServers(bootstrapServers) : [],
+    bootstrap,
     clusterId: options.clusterId === 'any' ? null : (options.clusterId ?? null),
     mayChangeCluster: options.clusterId === undefined ? !keepsFirstCluster : options.clusterId === 'any',
     protectsSecrets,
@@ -125,7 +128,8 @@ export function resolveClusterOptions(
       clientId: options.clientId ?? 'sluice',
       connectTimeoutMs: options.connectTimeoutMs ?? 10_000,
       requestTimeoutMs: options.requestTimeoutMs ?? 30_000,
-      tls: tlsOf({ bootstrapServers, tls: options.tls }),
+      tls,
+      ...(protectsSecrets && !tls && { checkPeer: checkBrokerIsSafe }),
       ...(options.sasl === undefined ? {} : { sasl: loginWith(options.sasl, { protectsSecrets }) }),
     },
     credentials: () => options.sasl,

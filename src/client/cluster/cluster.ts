@@ -16,7 +16,6 @@ import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { Api, DecodedFields, EncodableFields, Fields } from '../../common/protocol/schema.ts';
 import type { RequestBody } from '../base/api-types.ts';
 import { type Endpoint, formatEndpoint, parseBootstrapServers } from '../base/bootstrap.ts';
-import { checkBrokerIsSafe } from '../base/cleartext.ts';
 import { ClientLog } from '../base/client-log.ts';
 import { Contact } from '../base/contact.ts';
 import { debug } from '../base/debug.ts';
@@ -446,7 +445,6 @@ export class Cluster implements AsyncDisposable {
   }
 
   async #connect(id: BrokerId | 'bootstrap', endpoint: Endpoint, connectionName: string): Promise<BrokerConnection> {
-    if (this.options.protectsSecrets) checkBrokerIsSafe(endpoint, this.options.connection);
     try {
       const connection = await this.#pool.get(id, endpoint, connectionName);
       this.#hasConnected = true;

@@ -39,6 +39,8 @@ export interface ChannelOptions {
   readonly tls?: ConnectionOptions;
   /** How to authenticate, if the broker uses SASL. */
   readonly sasl?: SaslLogin | undefined;
+  /** Called between connecting and authenticating. It throws to keep the credentials from this peer. */
+  readonly checkPeer?: (channel: Channel, login: SaslLogin) => void;
   /** Aborts connecting and authenticating. Ignored once the channel is open. */
   readonly signal?: AbortSignal;
 }
@@ -144,6 +146,7 @@ export async function connect(options: ChannelOptions, dependencies: ChannelDepe
   signal?.addEventListener('abort', channel.stopConnecting);
   if (signal?.aborted === true) channel.stopConnecting();
   try {
+    options.checkPeer?.(channel, sasl);
     await channel.logIn(sasl);
     return channel;
   } catch (error) {

@@ -1,14 +1,16 @@
 /**
  * Three brokers whose REMOTE listener has SASL without TLS, and advertises a name that is not loopback. The clients' `connect`
- * leads that name to the brokers on loopback.
+ * leads that name to the brokers on loopback, and `seemRemote` hides that.
  */
 import assert from 'node:assert/strict';
+import { Socket } from 'node:net';
 import { after, before, it, type TestContext } from 'node:test';
-import { simulatedDependencies, systemDependencies } from '../../../src/client/cluster/dependencies.ts';
+import { connectorOf, simulatedDependencies, systemDependencies } from '../../../src/client/cluster/dependencies.ts';
 import { Client, type ClientOptions } from '../../../src/client/public/client.ts';
 import { ProducingClient } from '../../../src/client/public/producing-client.ts';
 import { withClusterCredentials } from '../../../src/client/schemas/cluster-credentials.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
+import { nodeTransport } from '../../../src/common/network/transport.ts';
 import { InProcessNodes } from '../../harness/sluice/in-process-nodes.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { unusedPorts } from '../../harness/system/ports.ts';
@@ -48,16 +50,33 @@ before(async () => {
 
 after(() => nodes?.close());
 
-/** `hosts` has those that the client has connected to. */
+/** Makes every new socket report this peer address. Node's getter cannot be replaced, but its source can. */
+function seemRemote(context: TestContext, addressOf = (): string | undefined => '192.0.2.1'): void {
+  const original = Socket.prototype._getpeername;
+  context.mock.method(Socket.prototype, '_getpeername', function () {
+    const peer = original.call(this);
+    const isBroker = ports.includes(peer.port) || nodes.address(1).endsWith(`:${peer.port}`);
+    return isBroker ? { ...peer, address: addressOf() } : peer;
+  });
+}
+
+/** `hosts` has those to which the client has sent anything. */
 function open(context: TestContext, more: Partial<ClientOptions>) {
   const options = { brokers: `${REMOTE}:${ports[0]}`, ...more };
   const hosts = new Set<string>();
+  const connect = (target, listener) => {
+    const socket = nodeTransport.connect({ ...target, host: '127.0.0.1' }, listener);
+    const write = socket.write.bind(socket);
+    socket.writeNow = undefined;
+    socket.write = (...data) => {
+      hosts.add(target.host);
+      return write(...data);
+    };
+    return socket;
+  };
   simulatedDependencies.set(options, {
     ...systemDependencies,
-    connect: (channel) => {
-      hosts.add(channel.host);
-      return systemDependencies.connect({ ...channel, host: '127.0.0.1' });
-    },
+    connect: connectorOf({ clock: systemDependencies.clock, transport: { ...nodeTransport, connect } }),
   });
   const client = new Client(options);
   context.after(() => client.close());
@@ -76,6 +95,7 @@ async function assertAllRefuse(client: Client): Promise<void> {
 }
 
 it('sends no PLAIN password or bearer token to a remote bootstrap server', async (context) => {
+  seemRemote(context);
   for (const sasl of [plain, { ...plain, mechanism: 'plain' }, bearer]) {
     const { client, hosts } = open(context, { sasl });
     await assertAllRefuse(client);
@@ -86,12 +106,14 @@ it('sends no PLAIN password or bearer token to a remote bootstrap server', async
 it('sends no password to the remote brokers that a local bootstrap server advertises', {
   timeout: 20_000,
 }, async (context) => {
+  seemRemote(context);
   const { client, hosts } = open(context, { brokers: `localhost:${ports[0]}`, sasl: plain });
   await assertAllRefuse(client);
   assert.deepEqual([...hosts], ['localhost']);
 });
 
 it('reaches all remote brokers with SCRAM, or with tls: false', async (context) => {
+  seemRemote(context);
   for (const options of [{ sasl: plain, tls: false }, { sasl: { ...plain, mechanism: 'SCRAM-SHA-256' } }] as const) {
     const { client, hosts } = open(context, options);
     await eventually(() => client.connect());
@@ -100,8 +122,17 @@ it('reaches all remote brokers with SCRAM, or with tls: false', async (context) 
   }
 });
 
+it('sends the password to a name that leads to loopback, even after a connection without an address', async (context) => {
+  let connections = 0;
+  seemRemote(context, () => (connections++ === 0 ? undefined : '127.0.0.1'));
+  const { client, hosts } = open(context, { sasl: plain });
+  await client.producer().sendAll([0, 1, 2].map((partition) => ({ topic: 'orders', partition, value: 'a' })));
+  assert.deepEqual([...hosts], [REMOTE]);
+});
+
 // 0.0.0.0 is not a loopback address, but leads to this machine.
-it('restricts the producer-only client too, but not the CLI', async () => {
+it('restricts the producer-only client too, but not the CLI', async (context) => {
+  seemRemote(context);
   const brokers = nodes.address(1).replace(/^.*:/, '0.0.0.0:');
   await using strict = new ProducingClient({ brokers, sasl: plain });
   await assert.rejects(strict.connect(), REFUSAL);
