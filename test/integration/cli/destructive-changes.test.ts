@@ -1,6 +1,7 @@
 /** Changes that a script must confirm with --yes because of the cluster's state, and changes that are refused. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { Site } from './command-rules/site.ts';
 
 const DAY_MS = 86_400_000;
@@ -81,6 +82,8 @@ describe('adding partitions', () => {
     await create('hidden', { 'cleanup.policy': 'compact' }, [0]);
     await applied('acls create --user operator --topic hidden --operation alter');
     assert.match(await applied('topics alter hidden -p 2', { user: 'operator' }), /warning: .* cannot be read/);
+    const said = await applied('topics alter hidden -p 3', { user: 'operator', terminal: TERMINAL });
+    assert.match(said, /warning: .* cannot be read/);
   });
 });
 
@@ -118,6 +121,35 @@ describe('lowering a retention time in a script', () => {
     await applied('queues create mails');
     await site.client.producer().send({ topic: 'mails', value: '{}', timestamp: Date.now() - 3 * DAY_MS });
     await applied('topics alter mails --config retention.ms=1d');
+  });
+
+  it('needs no --yes if only transaction markers are unread', async () => {
+    await create('ledger', {}, []);
+    const producer = site.client.producer({ transactionalId: 'ledger' });
+    for (const value of ['a', 'b']) await producer.transaction((each) => each.send({ topic: 'ledger', value }));
+    await eventually(async () => assert.equal((await site.cluster.records('ledger')).length, 2));
+    await commit('ledger', 1);
+    await refused('topics alter ledger --config retention.ms=1', /needs --yes/);
+    await commit('ledger', 3);
+    await applied('topics alter ledger --config retention.ms=1');
+  });
+
+  it('warns and proceeds if a group commits no offsets', async () => {
+    await create('cache', {}, [3]);
+    await using consumer = site.client.consumer({ topics: ['cache'], groupId: 'of-cache', autoCommit: false });
+    await consumer[Symbol.asyncIterator]().next();
+    assert.match(await applied('topics alter cache --config retention.ms=1d'), /can delete unread .*of-cache/);
+  });
+
+  it('warns and proceeds, also on a terminal, if the user may not read the configs', async () => {
+    await create('opaque', {}, []);
+    await applied('acls create --user operator --topic opaque --operation alter-configs --operation describe');
+    await applied('acls create --user operator --topic opaque --operation describe-configs --deny');
+    const said = await applied('topics alter opaque --config retention.ms=90d', {
+      user: 'operator',
+      terminal: TERMINAL,
+    });
+    assert.match(said, /warning: The current configs cannot be read/);
   });
 
   it('warns and proceeds if the user may not see the groups', async () => {

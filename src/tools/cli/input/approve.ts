@@ -153,7 +153,7 @@ function printEffects(plan: Plan): void {
   printWarnings(plan);
 }
 
-function printWarnings({ warnings = [] }: Plan): void {
+export function printWarnings({ warnings = [] }: Plan): void {
   for (const warning of warnings) printWarning(warning);
 }
 

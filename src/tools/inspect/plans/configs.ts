@@ -56,7 +56,10 @@ const RELEVANT: Readonly<Record<string, ReadonlyMap<string, string>>> = {
   ]),
 };
 
-/** The plan has warnings only if the change is harmful. Its action omits config values, which may be secrets. */
+/**
+ * The plan has warnings only if the change may be harmful. Its action omits config values, which may be secrets. A script
+ * turns off `countsRecords`, and gets the plan's hazard instead of a table of deleted records.
+ */
 export async function planConfigChange(
   cluster: Cluster,
   change: ConfigChange,
@@ -105,13 +108,13 @@ export async function planConfigChange(
   if (shrinking.length === 0 && !ofNewTopics.some(deletesRecords)) return { action, warnings, identity };
   const shown = shrinking.length > MAX_SHOWN_TOPICS ? ` (${MAX_SHOWN_TOPICS} are shown)` : '';
   const where = type === 'topic' ? change.name : `${formatCounted(shrinking.length, 'topic')}${shown}, and in new ones`;
-  const tooOld = losses.filter(({ olderThanMs }) => olderThanMs !== undefined);
-  const behind = changesRetention && readers ? await groupsBehindRetention(cluster, tooOld, readers) : [];
-  const hazard =
-    behind.length === 0
-      ? undefined
-      : `unread records of ${countedNames(behind, 'group')} are already older than the new retention time`;
-  const plan = { action: `keep fewer records in ${where}`, warnings, hazard, identity };
+  const plan = { action: `keep fewer records in ${where}`, warnings, identity };
+  if (!countsRecords && changesRetention && readers !== undefined) {
+    const tooOld = losses.filter(({ olderThanMs }) => olderThanMs !== undefined);
+    const behind = await groupsBehindRetention(cluster, tooOld, readers);
+    const hazard = `unread records of ${countedNames(behind, 'group')} are already older than the new retention time`;
+    if (behind.length > 0) return { ...plan, hazard };
+  }
   if (!countsRecords || shrinking.length === 0) return plan;
   const limits = shrinking.flatMap(({ effects }) => effects.filter(deletesRecords).map(({ loss }) => loss!));
   const isTimed = shown === '' && limits.every((each) => (each.olderThanMs ?? each.beyondBytes) !== undefined);

@@ -7,6 +7,7 @@ import { QUEUE_CONFIG, TAKES_DEAD_LETTERS_CONFIG } from '../../../common/config-
 import { type GroupOverview, type GroupSurvey, surveyGroups } from '../cluster/all-groups.ts';
 import { allowedClusterOperations } from '../cluster/allowed-operations.ts';
 import { readLogRanges } from '../cluster/log-ranges.ts';
+import { nextRecords } from '../cluster/next-record.ts';
 import { redriveOwnerOf } from '../redrive-groups.ts';
 import { countedNames, nameList } from './name-list.ts';
 
@@ -18,6 +19,12 @@ export interface DataLoss extends TopicPartition {
   readonly before?: Offset | undefined;
 }
 
+/** The offsets of a partition that a group loses, from `from` (inclusive) to `to` (exclusive). */
+interface UnreadRange extends TopicPartition {
+  readonly from: Offset;
+  readonly to: Offset;
+}
+
 interface Cause {
   readonly describe: (groups: string) => string;
   /** `spared`: brokers keep a queue's unfinished jobs. `lost`: the jobs are removed along with their state. */
@@ -25,6 +32,9 @@ interface Cause {
   /** Whether it also affects groups that have read everything. */
   readonly includesReadRecords?: boolean;
 }
+
+/** Each read costs several requests. Further ranges are assumed to hold records. */
+const MAX_READS = 500;
 
 const SKIP_TO_END =
   "Sluice's consumer then continues at the oldest record. Other clients with auto.offset.reset=latest skip to the end, even past the remaining records.";
@@ -74,22 +84,43 @@ export async function groupsBehindRetention(
 ): Promise<string[]> {
   // `before` is missing if the partition is unavailable.
   const losses = expired.filter(({ before }) => before !== undefined);
-  const groups = survey.groups.filter((group) => redriveOwnerOf(group) === undefined && !group.lacksOffsets);
+  const groups = survey.groups
+    .filter((group) => redriveOwnerOf(group) === undefined && !group.lacksOffsets)
+    // It is unknown how far members have read in a topic for which they commit nothing.
+    .map((group) => ({ ...group, members: [] }));
   if (losses.length === 0 || groups.length === 0) return [];
   const { queues } = await readRoles(cluster, [...new Set(losses.map(({ topic }) => topic))]);
-  return idsOf(await losersOf(cluster, losses, { cause: CAUSES.retention, groups, queues }));
+  const behind: string[] = [];
+  let reads = 0;
+  for (const { id, unread } of await losersOf(cluster, losses, { cause: CAUSES.retention, groups, queues })) {
+    for (const range of unread) {
+      if (++reads <= MAX_READS && (await holdsOnlyMarkers(cluster, range))) continue;
+      behind.push(id);
+      break;
+    }
+  }
+  return behind;
+}
+
+/** A group that has read a whole transaction often commits the offset of its marker. False if the range cannot be read. */
+async function holdsOnlyMarkers(cluster: Cluster, range: UnreadRange): Promise<boolean> {
+  const found = await nextRecords(cluster, range, range.from).catch(recoverWith(undefined));
+  const first = found?.aborted ?? found?.next;
+  return found !== undefined && (first === undefined || first.offset >= range.to);
 }
 
 async function losersOf(
   cluster: Cluster,
   losses: readonly DataLoss[],
   { cause, groups, queues }: { cause: Cause; groups: readonly GroupOverview[]; queues: readonly string[] },
-): Promise<GroupOverview[]> {
-  const isAffected = await affectedBy(cluster, cause, groups.length === 0 ? [] : losses);
-  return groups.filter((group) => {
-    if (group.type !== 'share') return isAffected(group, topicsOf(group));
-    const exposed = topicsOf(group).filter((topic) => cause.jobs !== 'spared' || !queues.includes(topic));
-    return cause.jobs !== 'lost' && isAffected(group, exposed);
+): Promise<{ id: string; unread: UnreadRange[] }[]> {
+  const unreadOf = await unreadRanges(cluster, cause, groups.length === 0 ? [] : losses);
+  return groups.flatMap((group) => {
+    const isShare = group.type === 'share';
+    if (isShare && cause.jobs === 'lost') return [];
+    const exposed = topicsOf(group).filter((topic) => !(isShare && cause.jobs === 'spared' && queues.includes(topic)));
+    const unread = unreadOf(group, exposed);
+    return unread.length === 0 ? [] : { id: group.id, unread };
   });
 }
 
@@ -102,19 +133,21 @@ async function unknownReaders(cluster: Cluster, { isComplete }: GroupSurvey): Pr
     : [];
 }
 
-/** Returns a predicate that tests whether a group reading the given topics still needs any of the lost records. */
-async function affectedBy(cluster: Cluster, { includesReadRecords }: Cause, losses: readonly DataLoss[]) {
+/** Returns a function that finds the lost records that a group reading the given topics still needs. */
+async function unreadRanges(cluster: Cluster, { includesReadRecords }: Cause, losses: readonly DataLoss[]) {
   const rangeOf = await readRanges(cluster, includesReadRecords ? [] : losses);
   const byTopic = Map.groupBy(losses, ({ topic }) => topic);
-  return ({ offsets }: GroupOverview, topics: readonly string[]): boolean => {
+  return ({ offsets }: GroupOverview, topics: readonly string[]): UnreadRange[] => {
     const committed = new Map(offsets.map(({ topic, partition, offset }) => [partitionName(topic, partition), offset]));
     return topics
       .flatMap((topic) => byTopic.get(topic) ?? [])
-      .some((loss) => {
+      .flatMap((loss) => {
+        const { topic, partition, before } = loss;
         const { start, end } = rangeOf?.(loss) ?? { start: 0, end: Number.POSITIVE_INFINITY };
         // Without a committed offset, the group may be anywhere in the partition.
-        const position = Math.max(start, committed.get(partitionName(loss.topic, loss.partition)) ?? 0);
-        return position < Math.min(end, loss.before ?? end);
+        const from = Math.max(start, committed.get(partitionName(topic, partition)) ?? 0);
+        const to = Math.min(end, before ?? end);
+        return from < to ? { topic, partition, from, to } : [];
       });
   };
 }

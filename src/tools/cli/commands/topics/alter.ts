@@ -6,7 +6,7 @@ import { SluiceError } from '../../../../common/base/errors.ts';
 import { planNewPartitions } from '../../../inspect/plans/new-partitions.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
-import { confirm, type SafetyOptions } from '../../input/approve.ts';
+import { confirm, printWarnings, type SafetyOptions } from '../../input/approve.ts';
 import { configAssignment, wholeNumber } from '../../input/arguments.ts';
 import { printOutcomes } from '../../output/outcomes.ts';
 import { dryRunMessage, printMessage } from '../../output/output.ts';
@@ -60,8 +60,10 @@ export async function alterTopic(name: string, options: AlterTopicOptions): Prom
   if (count !== undefined) {
     const makePlan = async (_: boolean, isRecheck = false) => {
       const plan = await planNewPartitions(cluster, { name, count }, set['cleanup.policy']);
-      // A harmless change needs no prompt, and a rejected one reports its own error.
-      return validateOnly || isRecheck || plan.warnings !== undefined ? plan : undefined;
+      if (validateOnly || isRecheck || plan.hazard !== undefined) return plan;
+      // Only a known hazard needs a prompt. A rejected change reports its own error.
+      printWarnings(plan);
+      return undefined;
     };
     if (!validateOnly) await confirm(options, makePlan, 'terminal', 'warn');
     const [outcome] = await admin.createPartitions([{ name, count }], { validateOnly });
