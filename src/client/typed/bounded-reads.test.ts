@@ -56,6 +56,17 @@ test('only a successful fetch confirms an offset past the end', async (context) 
   await assert.rejects(read(), { code: 'OFFSET_OUT_OF_RANGE' });
 });
 
+test('a handler that skips past the end of the log ends the read', async (context) => {
+  const { world, consumer, warnings } = setUp(context, {});
+  let values = '';
+  const sample = ({ value, offset }) => {
+    values += value;
+    if (values.length < 10) consumer.seek(PARTITION, offset + 3n);
+  };
+  await world.timeOf(consumer.run(sample));
+  assert.deepEqual([values, warnings], ['ad', []]);
+});
+
 test("a seek in onAssigned needs no committed offset with offsetReset 'none'", async (context) => {
   assert.equal(await setUp(context, { sought: 2, offsetReset: 'none' }).read(), 'cde');
   await assert.rejects(setUp(context, { offsetReset: 'none' }).read(), { code: 'NO_COMMITTED_OFFSET' });

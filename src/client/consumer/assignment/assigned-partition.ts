@@ -93,7 +93,8 @@ export class AssignedPartition implements TopicPartition {
   /** Starts or continues at this position. */
   startAt(position: ReadPosition): void {
     position.paused = this.#paused;
-    position.needsRangeCheck = position.next > position.before;
+    // A program that skips past the end while it reads is finished. A reset would make it read the same records forever.
+    position.needsRangeCheck = position.next > position.before && !this.progress.hasOpenRecords;
     this.progress.startAt(position);
   }
 
