@@ -1,7 +1,7 @@
 /** The charts of docs/reference/performance.md: Sluice beside Apache Kafka. */
 import { type BarGroup, barChart } from '../harness/bar-chart.ts';
 import { BAD_DAY_TITLES } from './bad-day-load.ts';
-import { fsyncing, KAFKA } from './load.ts';
+import { fsyncing, KAFKA, SLUICE } from './load.ts';
 import { type LoadResult, medianOf } from './tables.ts';
 
 /** `figure` is an index into the figures of the load. Default: the first. */
@@ -10,8 +10,8 @@ type Row = readonly [load: string, title: string, figure?: number];
 interface Chart {
   readonly title: string;
   readonly rows: readonly Row[];
-  /** The label of Kafka's side. Default: the one without fsync. */
-  readonly peer?: string;
+  /** The label of Sluice's side, for workloads that have two. */
+  readonly own?: string;
 }
 
 const CHARTS: Readonly<Record<string, Chart>> = {
@@ -20,7 +20,6 @@ const CHARTS: Readonly<Record<string, Chart>> = {
     rows: [
       ['light', 'steady-state workload'],
       ['light', 'steady-state workload', 2],
-      ['light-flushed', 'steady-state workload with flush.messages=1'],
       ['replicated', 'replayed batches of 128 KB'],
       ['failover', 'kill -9 of a leader'],
       ['restart', 'rolling restart'],
@@ -49,8 +48,8 @@ const CHARTS: Readonly<Record<string, Chart>> = {
     ],
   },
   fsync: {
-    title: 'Single node, both brokers fsync',
-    peer: fsyncing(KAFKA),
+    title: 'Single node with default settings: only Sluice fsyncs',
+    own: fsyncing(SLUICE),
     rows: [
       ['durable-1', 'one synchronous sender'],
       ['durable-8', 'eight synchronous senders'],
@@ -75,16 +74,16 @@ const CHARTS: Readonly<Record<string, Chart>> = {
 
 /** Returns SVG by file name. A chart needs at least one load that has also run on Kafka. */
 export function renderCharts(results: readonly LoadResult[]): Record<string, string> {
-  const charts = Object.entries(CHARTS).flatMap(([name, { title, rows, peer = KAFKA }]) => {
-    const groups = rows.flatMap((row) => groupOf(row, peer, results) ?? []);
+  const charts = Object.entries(CHARTS).flatMap(([name, { title, rows, own = SLUICE }]) => {
+    const groups = rows.flatMap((row) => groupOf(row, own, results) ?? []);
     return groups.length === 0 ? [] : [[`bench-${name}.svg`, barChart({ title, names: ['Sluice', KAFKA], groups })]];
   });
   return Object.fromEntries(charts);
 }
 
-function groupOf([name, title, index = 0]: Row, peer: string, results: readonly LoadResult[]): BarGroup | undefined {
+function groupOf([name, title, index = 0]: Row, own: string, results: readonly LoadResult[]): BarGroup | undefined {
   const result = results.find(({ load }) => load.name === name);
-  const pair = result?.pairs.find(([, other]) => other?.label === peer);
+  const pair = result?.pairs.find(([first, other]) => first?.label === own && other?.label === KAFKA);
   if (result === undefined || pair === undefined) return undefined;
   const figure = result.load.figures[index]!;
   return {

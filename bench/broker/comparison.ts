@@ -108,7 +108,6 @@ export const PUBLISHED: readonly string[] = [
   'fetch',
   'memory',
   'start',
-  'java-scram',
 ];
 
 /** A window is cheaper than another if it needs less than this share of its CPU time. */
