@@ -130,6 +130,15 @@ describe('consume --output', () => {
     assert.deepEqual(temporaryFiles(), []);
   });
 
+  it('does not replace the file behind a descriptor, such as /dev/stdout', {
+    skip: process.platform !== 'linux' && 'needs /proc',
+  }, async () => {
+    await using file = await open(path, 'w+');
+    await file.write('earlier', 0);
+    await sluice.output(['consume', 'orders', '-o', ':end', '-O', `/proc/${process.pid}/fd/${file.fd}`]);
+    assert.equal(await file.readFile('utf8'), `${ORDER}\n`);
+  });
+
   it('commits nothing if the file cannot be written', async () => {
     const args = ['consume', 'orders', '--group', 'export', '-o', 'start', '-e'];
     assert.match((await sluice.run([...args, '-O', 'none/out'])).stderr, /cannot write none\/out/);

@@ -8,6 +8,8 @@ import { fileProblem } from './file-problem.ts';
 import { FileReplacement } from './file-replacement.ts';
 
 const STDOUT = 1;
+/** The process that has this descriptor would keep writing to the old file after a replacement. */
+const OPEN_DESCRIPTOR = /^\/(?:dev\/(?:stdout|stderr|fd\/\d+)|proc\/\w+\/fd\/\d+)$/;
 
 export interface ByteSink {
   /** Resolves when the operating system has taken the bytes. Rejects with OUTPUT_FAILED. */
@@ -40,7 +42,8 @@ export function createByteSink(path: string, { replacesAtClose = false } = {}): 
   } catch (error) {
     throw failure(error);
   }
-  const isReplaced = replacesAtClose && statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+  const isReplaced =
+    replacesAtClose && !OPEN_DESCRIPTOR.test(path) && statSync(path, { throwIfNoEntry: false })?.isFile() === true;
   let replacement: FileReplacement | undefined;
   const openFile = async (): Promise<FileHandle> => {
     if (isReplaced) replacement = await FileReplacement.open(path);
