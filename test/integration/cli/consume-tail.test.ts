@@ -31,7 +31,7 @@ it("prints the newest of each partition's last records in timestamp order, and e
   assert.equal(await values('consume orders --tail 3 --grep ^2'), '21 22');
   assert.equal(await values('consume orders --tail 3 --max 1'), '21');
   assert.equal(await values('consume empty --tail 3'), '');
-  const [recipe] = blocksOf('reference/cli.md', 'Offsets');
+  const [recipe] = blocksOf('reference/cli.md', 'Get the last message, or the last N messages');
   assert.equal(await values(recipe!.replace('sluice ', '')), '1 2 3 5 10 20 21 22 30 99');
 });
 

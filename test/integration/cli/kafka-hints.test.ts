@@ -38,7 +38,7 @@ test('every suggestion runs', async () => {
     assert.ok(suggestions.length > 0, `${foreign}: ${stderr}`);
     for (const line of suggestions) {
       // The flag stands for the answer that a user would type.
-      const args = [...argumentsOf(line), ...(/^sluice \w+ delete /.test(line) ? ['--yes'] : [])];
+      const args = [...argumentsOf(line), ...(/^sluice \w+ (delete|alter) /.test(line) ? ['--yes'] : [])];
       const { code, stderr } = await sluice.run(args, { input: 'k:v\n'.repeat(9) });
       if (code !== 0) failures.push(`${line}: ${stderr}`);
     }
