@@ -1,3 +1,4 @@
+import type { ConnectionOptions } from 'node:tls';
 import { anObject, checked } from '../base/arguments.ts';
 import type { ClusterOptions, ClusterSettings } from '../base/options.ts';
 
@@ -12,7 +13,7 @@ export interface ClientOptions extends Omit<ClusterOptions, 'bootstrapServers' |
    * TLS, the client sends a PLAIN password, bearer token or OAuth client secret only to loopback addresses. `false` lifts that
    * restriction, and is otherwise the same as omitting the option.
    */
-  readonly tls?: ClusterOptions['tls'] | false;
+  readonly tls?: ConnectionOptions | false;
 }
 
 /** An application's client has stricter defaults than the KafkaJS API, the tools and the brokers. Throws INVALID_OPTION. */
