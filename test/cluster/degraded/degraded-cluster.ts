@@ -57,6 +57,7 @@ export class DegradedCluster {
   /** After a failure, or without `recovers`, the next state gets a new cluster. */
   async observe(state: DegradedState, { recovers = true } = {}): Promise<Observations> {
     try {
+      if (state.needsSmallJournal && this.#system.name === 'sluice') await this.close();
       if (this.#running === undefined) await this.#start();
       const { cluster, store } = this.#running!;
       const client = new Observer(cluster, `state${this.#states++}-`);

@@ -41,6 +41,8 @@ export interface DegradedState {
   readonly internalReplicas?: readonly number[];
   /** Leaders move during the state, so requests are repeated after errors, as clients do. */
   readonly movesLeaders?: true;
+  /** Sluice deletes its journal on a full disk, and one that earlier states have grown would free enough space to end this state. */
+  readonly needsSmallJournal?: true;
   readonly probes?: Readonly<Record<string, Probe>>;
   /** For what takes long. No timer of a probe runs yet. */
   prepare?(scene: Scene): Promise<unknown>;
@@ -125,6 +127,7 @@ export const STATES = {
     },
   },
   'a full disk': {
+    needsSmallJournal: true,
     replicas: ALL_NODES,
     movesLeaders: true,
     async begin(scene) {
