@@ -37,7 +37,11 @@ const HASH_LENGTH = 16;
 export function defaultDeadLetterTopic(groupId: string, prefix: string): string {
   const name = groupId.replaceAll(/[^\w.-]/g, '_');
   const topic = `dlq.${name}`.startsWith(prefix) ? `dlq.${name}` : `${prefix}${name}`;
-  if (topic.length <= MAX_TOPIC_LENGTH) return topic;
+  return topic.length <= MAX_TOPIC_LENGTH ? topic : withGroupHash(topic, groupId);
+}
+
+/** The name of a default topic whose plain name is too long, or collides with another topic's, as `dlq.a_b` does with `dlq.a.b`. */
+export function withGroupHash(topic: string, groupId: string): string {
   const hash = createHash('sha256').update(groupId).digest('hex').slice(0, HASH_LENGTH);
   return `${topic.slice(0, MAX_TOPIC_LENGTH - HASH_LENGTH - 1)}-${hash}`;
 }

@@ -70,6 +70,17 @@ describe('a share group without a stored dead-letter topic', { timeout: 60_000 }
     assert.notEqual(topics[0], topics[1]);
   });
 
+  it("gets a topic with a hash if the plain name collides with another group's", async () => {
+    await fail(client, 'a.b', 'dots', ['dot']);
+    await fail(client, 'a_b', 'underscores', ['underscore']);
+    assert.deepEqual(await summaryOf(client, 'a.b'), ['copied key dot no dot']);
+    assert.deepEqual(await summaryOf(client, 'a_b'), ['copied key underscore no underscore']);
+    assert.match((await admin.listDeadLetters('a_b')).topic, /^dlq\.a_b-[0-9a-f]{16}$/);
+    await admin.deleteTopic('dlq.a.b');
+    await fail(client, 'a_b', 'underscores', ['later']);
+    assert.equal((await admin.redriveDeadLetters({ group: 'a_b' })).sent, 2);
+  });
+
   it('keeps only the position of a compacted record, and never redrives it', async () => {
     await admin.createTopic({ name: 'profiles', configs: { 'cleanup.policy': 'compact' } });
     await fail(client, 'indexing', 'profiles');

@@ -1,6 +1,10 @@
 /** Finds the dead-letter topic of a share group. A consumer's is known only to its application. */
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
-import { DEAD_LETTER_TOPIC_CONFIG, defaultDeadLetterTopic } from '../../../common/config-names/queues.ts';
+import {
+  DEAD_LETTER_TOPIC_CONFIG,
+  defaultDeadLetterTopic,
+  withGroupHash,
+} from '../../../common/config-names/queues.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { describeConfigs } from '../../admin/configs.ts';
 import { allOrThrow } from '../../admin/outcome.ts';
@@ -59,6 +63,10 @@ async function findDefaultTopic(cluster: Cluster, group: string, signal: AbortSi
     recoverWith(undefined, 'TOPIC_AUTHORIZATION_FAILED'),
   );
   const name = defaultDeadLetterTopic(group, checked?.deadLetterPrefix ?? '');
-  const { topics } = await cluster.retrying(signal, () => cluster.fetchMetadata([name]));
-  return { name, isDefault: true, isMissing: topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION };
+  const errorOf = async (topic: string) =>
+    (await cluster.retrying(signal, () => cluster.fetchMetadata([topic]))).topics[0]?.errorCode;
+  const [errorCode, hashed] = [await errorOf(name), withGroupHash(name, group)];
+  if (errorCode !== ErrorCode.NONE && (await errorOf(hashed)) === ErrorCode.NONE)
+    return { name: hashed, isDefault: true, isMissing: false };
+  return { name, isDefault: true, isMissing: errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION };
 }

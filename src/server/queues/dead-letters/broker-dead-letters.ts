@@ -7,6 +7,7 @@ import {
   DEAD_LETTER_TOPIC_CONFIG,
   defaultDeadLetterTopic,
   NEW_DEAD_LETTER_TOPIC_CONFIGS,
+  withGroupHash,
 } from '../../../common/config-names/queues.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -18,7 +19,7 @@ import { SHARE_VERSION_FEATURE } from '../../metadata/records.ts';
 import { Leaders, type LeadersDependencies } from '../../replication/routing/leaders.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
 import type { Problem } from '../../system/problem.ts';
-import { findTarget, type WriteFailure } from './dead-letter-target.ts';
+import { type DeadLetterTopic, findTarget, type WriteFailure } from './dead-letter-target.ts';
 import { type DeadLetterSettings, RetryingWriter, type WriterDependencies } from './dead-letter-writer.ts';
 import type { DeadLetters, DeadLetterWriter, DeadRange } from './dead-letters.ts';
 import { DiscardedRecords } from './discarded-records.ts';
@@ -66,7 +67,7 @@ export class BrokerDeadLetters implements DeadLetters {
       discarded: new DiscardedRecords(clock),
       settingsOf: (groupId, sourceTopic) => this.#settingsOf(groupId, sourceTopic),
       findTarget: (topic, source) => findTarget(image(), config(), topic, source),
-      createTopic: (topic) => this.#createTopic(topic),
+      createTopic: (topic, groupId) => this.#createTopic(topic, groupId),
       inTurn: (work) => this.#writes.run(work),
       produce: (target, batch) => leaders.append(target, batch),
     };
@@ -108,15 +109,16 @@ export class BrokerDeadLetters implements DeadLetters {
     const isSensitive =
       broker.get('authorizer.class.name') !== '' ||
       resolveTopicConfig(broker, topicConfigsOf(image, sourceTopic)).get('cleanup.policy').includes('compact');
+    const plain = defaultDeadLetterTopic(groupId, broker.get('errors.deadletterqueue.topic.name.prefix') ?? '');
     return {
-      topic: defaultDeadLetterTopic(groupId, broker.get('errors.deadletterqueue.topic.name.prefix') ?? ''),
+      topic: [plain, withGroupHash(plain, groupId)].find((each) => image.topics.byName.has(each)) ?? plain,
       isDefault: true,
       copiesRecords: own.has(COPY_RECORD_CONFIG) ? copiesRecords : !isSensitive,
       includesReasons: copiesRecords || !isSensitive,
     };
   }
 
-  async #createTopic(name: string): Promise<WriteFailure | undefined> {
+  async #createTopic({ topic, isDefault }: DeadLetterTopic, groupId: string): Promise<WriteFailure | undefined> {
     const { config, createTopics } = this.#dependencies;
     const configs = [
       ...Object.entries(NEW_DEAD_LETTER_TOPIC_CONFIGS).map(([name, value]) => ({ name, value })),
@@ -124,7 +126,10 @@ export class BrokerDeadLetters implements DeadLetters {
     ];
     if (config().get('log.cleanup.policy').includes('compact'))
       configs.push({ name: 'cleanup.policy', value: 'delete' });
-    const [created] = (await createTopics([{ ...newTopic(name), configs }])).topics;
+    const create = async (name: string) => (await createTopics([{ ...newTopic(name), configs }])).topics[0];
+    let created = await create(topic);
+    if (isDefault && created?.errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION)
+      created = await create(withGroupHash(topic, groupId));
     const errorCode = created?.errorCode ?? ErrorCode.NONE;
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return undefined;
     const problem = `the topic cannot be created: ${created?.errorMessage ?? errorName(errorCode)}`;

@@ -35,7 +35,7 @@ export interface WriterDependencies {
   settingsOf(groupId: string, sourceTopic: string): DeadLetterSettings | undefined;
   findTarget(topic: DeadLetterTopic, source: TopicPartition): TargetDecision;
   /** Resolves to undefined if the topic exists afterwards. Rejects if no controller responds. */
-  createTopic(topic: string): Promise<WriteFailure | undefined>;
+  createTopic(topic: DeadLetterTopic, groupId: string): Promise<WriteFailure | undefined>;
   /** Runs `work` subject to the broker-wide limit on batches in memory. */
   inTurn<Result>(work: () => Promise<Result>): Promise<Result>;
   produce(target: DeadLetterTarget, batch: Buffer): Promise<ErrorCode>;
@@ -160,7 +160,7 @@ export class RetryingWriter implements DeadLetterWriter {
     if (!this.#isClosed) await source.reader.load(this.#waiting[0]!.firstOffset);
     if (this.#isClosed) return 'again';
     const target = findTarget(settings, source);
-    if (target.kind === 'create') return (await createTopic(settings.topic)) ?? 'again';
+    if (target.kind === 'create') return (await createTopic(settings, this.#groupId)) ?? 'again';
     if (target.kind !== 'partition') return target;
     const maxBatchBytes = Math.min(target.maxBatchBytes, this.#acceptedBytes);
     const { bytes, count, incomplete } = buildDeadLetters(this.#waiting, {
