@@ -716,11 +716,12 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
 
   /**
    * Continues with this offset in the log as it is now. With `inReadLog`, the offset refers to the records that were read, so a
-   * truncation or a recreated topic is detected. Throws NOT_ASSIGNED.
+   * truncation or a recreated topic is detected. `isInLog` says that a broker has returned the offset. Throws NOT_ASSIGNED.
    */
-  seek(topicPartition: TopicPartition, offset: Offset, { inReadLog = false } = {}): void {
+  seek(topicPartition: TopicPartition, wanted: Offset, { inReadLog = false, isInLog = false } = {}): void {
     const assigned = this.#assigned.get(topicPartition);
     if (assigned === undefined || assigned.isRevoked) throw notAssigned(topicPartition);
+    const offset = this.#options.until === 'end' && !isInLog ? assigned.withinLog(wanted) : wanted;
     debug?.(`seeking to offset ${offset} of ${listPartitions([assigned])}`);
     this.#delivery.discard(assigned);
     if (assigned.position !== undefined) this.#fetcher.drop([assigned.position]);
@@ -757,7 +758,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
       const { offset } = found[index]!;
       // The partition may have been revoked while the request was in flight.
       if (this.#assigned.get(topicPartition)?.isRevoked === false)
-        this.seek(topicPartition, offset < 0 ? ends[index]!.offset : offset);
+        this.seek(topicPartition, offset < 0 ? ends[index]!.offset : offset, { isInLog: true });
     }
   }
 

@@ -67,6 +67,24 @@ test('a handler that skips past the end of the log ends the read', async (contex
   assert.deepEqual([values, warnings], ['ad', []]);
 });
 
+test("a skip past the end of the log commits that end, so the group's next run rereads nothing", async (context) => {
+  const { world, consumer, warnings } = setUp(context, {});
+  await world.timeOf(consumer.run(({ offset }) => consumer.seek(PARTITION, offset + 3n)));
+  await world.timeOf(consumer.close());
+  assert.deepEqual([world.committed(), warnings], [5, []]);
+});
+
+test('seekToEnd during the read also skips the records that have arrived since it began', async (context) => {
+  const { world, consumer } = setUp(context, {});
+  const skip = async () => {
+    world.logs.append(TOPIC, 0, ['f', 'g']);
+    await consumer.seekToEnd();
+  };
+  await world.timeOf(consumer.run(skip));
+  await world.timeOf(consumer.close());
+  assert.equal(world.committed(), 7);
+});
+
 test("a seek in onAssigned needs no committed offset with offsetReset 'none'", async (context) => {
   assert.equal(await setUp(context, { sought: 2, offsetReset: 'none' }).read(), 'cde');
   await assert.rejects(setUp(context, { offsetReset: 'none' }).read(), { code: 'NO_COMMITTED_OFFSET' });

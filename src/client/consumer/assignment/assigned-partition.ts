@@ -94,8 +94,18 @@ export class AssignedPartition implements TopicPartition {
   startAt(position: ReadPosition): void {
     position.paused = this.#paused;
     // A program that skips past the end while it reads is finished. A reset would make it read the same records forever.
-    position.needsRangeCheck = position.next > position.before && !this.progress.hasOpenRecords;
+    position.needsRangeCheck = position.next > position.before && !this.progress.hasDelivered;
     this.progress.startAt(position);
+  }
+
+  /**
+   * Limits a skip during a bounded read to the offsets that the log is known to have. The position is committed, and the group's
+   * next run would reset one that is beyond the log.
+   */
+  withinLog(offset: Offset): Offset {
+    const { position } = this;
+    if (position === undefined || !this.progress.hasDelivered) return offset;
+    return Math.min(offset, Math.max(position.before, position.next, position.highWatermark));
   }
 
   /** A position for reading the same topic again from an earlier offset. Like the position that it replaces, it detects truncation. */

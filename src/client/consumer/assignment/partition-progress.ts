@@ -59,6 +59,7 @@ export class PartitionProgress {
   /** The offsets without records that `delivered` has most recently skipped. */
   #gap = { first: UNKNOWN, next: UNKNOWN };
   #hasOpenRecords = false;
+  #hasDelivered = false;
   #unconfirmed: (Delivered & { readonly hasFailed?: true }) | undefined;
 
   constructor({ topic, partition }: TopicPartition) {
@@ -87,6 +88,11 @@ export class PartitionProgress {
   /** The start position, or the end of the last transaction. */
   get checkpoint(): Offset {
     return this.#checkpoint;
+  }
+
+  /** Whether any record was delivered since the assignment. */
+  get hasDelivered(): boolean {
+    return this.#hasDelivered;
   }
 
   /** Whether records were delivered that no transaction has committed. */
@@ -162,6 +168,7 @@ export class PartitionProgress {
   markDelivered(next: Offset): void {
     this.#set(Math.max(next, this.#delivered), this.#processed, this.#processedEpoch);
     this.#hasOpenRecords = true;
+    this.#hasDelivered = true;
   }
 
   /** The records before `next` are processed, unless they came from an earlier position. */
