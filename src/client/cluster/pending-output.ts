@@ -7,8 +7,8 @@ import type { SluiceError } from '../../common/base/errors.ts';
 export interface OutputSource {
   /** Whether a record has been accepted, and is neither acknowledged nor failed. */
   isPending(): boolean;
-  /** Resolves when the records accepted so far have settled. Does not flush, and never rejects. */
-  whenSettled(): Promise<void>;
+  /** Resolves when the records accepted so far have settled. With `flush`, they do not linger. Never rejects. */
+  whenSettled(options: { readonly flush: boolean }): Promise<void>;
 }
 
 /** A consumer whose offsets must not pass a failed `write` that nobody else would notice. */
@@ -41,7 +41,8 @@ export class PendingOutput {
     return this.sources.values().some((source) => source.isPending());
   }
 
-  async whenSettled(): Promise<void> {
-    await Promise.all([...this.sources].filter((source) => source.isPending()).map((source) => source.whenSettled()));
+  async whenSettled(options: { readonly flush: boolean }): Promise<void> {
+    const pending = [...this.sources].filter((source) => source.isPending());
+    await Promise.all(pending.map((source) => source.whenSettled(options)));
   }
 }

@@ -328,6 +328,15 @@ export class ProducerCore implements AsyncDisposable {
    * written without a callback.
    */
   async flush(): Promise<void> {
+    await this.sendBuffered();
+    const failure = this.#failureForFlush;
+    this.#failureForFlush = undefined;
+    this.#failureForWrite = undefined;
+    if (failure !== undefined) throw failure;
+  }
+
+  /** Like `flush`, but leaves a failure for the application to find. */
+  async sendBuffered(): Promise<void> {
     this.#sender.flushing++;
     try {
       if (this.#buffer.waiting > 0) await this.#waitForEarlierCallers();
@@ -338,13 +347,9 @@ export class ProducerCore implements AsyncDisposable {
     } finally {
       this.#sender.flushing--;
     }
-    const failure = this.#failureForFlush;
-    this.#failureForFlush = undefined;
-    this.#failureForWrite = undefined;
-    if (failure !== undefined) throw failure;
   }
 
-  /** Like `flush`, but lets batches linger, and reports no failure. */
+  /** Like `sendBuffered`, but lets batches linger. */
   async whenSettled(): Promise<void> {
     if (this.#buffer.waiting > 0) await this.#waitForEarlierCallers();
     const nowMs = this.#cluster.dependencies.clock.monotonicMs();

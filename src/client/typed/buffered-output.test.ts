@@ -121,6 +121,19 @@ test('start offsets do not wait', async () => {
 });
 
 for (const event of ['close', 'a revocation']) {
+  test(`${event} flushes output that would linger for longer than it waits`, async () => {
+    const { world, codes, warnings, producer, consumer } = setUp({ autoCommitIntervalMs: 1e6 }, { lingerMs: 60_000 });
+    codes['invoices'] = NONE;
+    void consumer.run(() => void producer.write(OUTPUT));
+    world.logs.append(TOPIC, 0, ['a']);
+    await world.brokers.pass(1000);
+    if (event === 'close') void consumer.close();
+    else world.group.revokesNext = true;
+    await world.until(() => !world.group.revokesNext);
+    await world.brokers.pass(1000);
+    assert.deepEqual([world.committed(), world.brokers.of(produce).length, warnings], [1, 1, []]);
+  });
+
   for (const isAcknowledged of [true, false]) {
     test(`${event} ${isAcknowledged ? 'commits after the output' : 'skips its commit after five seconds'}`, async () => {
       let isRevoked = false;

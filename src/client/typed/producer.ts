@@ -141,9 +141,9 @@ export class Producer<K, V> implements AsyncDisposable {
   readonly #output: OutputSource = {
     // A caller waits for space only while the buffer holds records.
     isPending: () => this.#producer.bufferedBytes > 0 || this.#schemas?.waiting !== undefined,
-    whenSettled: async () => {
+    whenSettled: async ({ flush }) => {
       await this.#schemas?.waiting;
-      await this.#producer.whenSettled();
+      await (flush ? this.#producer.sendBuffered() : this.#producer.whenSettled());
     },
   };
 

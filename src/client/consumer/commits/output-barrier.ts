@@ -12,7 +12,10 @@ import type { AssignedPartitions } from '../assignment/assigned-partitions.ts';
 type OffsetsByPartition = Map<AssignedPartition, OffsetToCommit>;
 
 export interface HeldOffsets {
-  /** Resolves when the output has settled, or with the reason why the offsets must not be committed. */
+  /**
+   * Resolves when the output has settled, or with the reason why the offsets must not be committed. A wait with a time limit
+   * flushes the output, which could otherwise linger for longer.
+   */
   wait(timeoutMs: number): Promise<SluiceError | undefined>;
   /** Returns the offsets that no seek, rebalance or other commit has made obsolete. Call once, just before sending them. */
   release(): OffsetsByPartition;
@@ -60,7 +63,7 @@ export class OutputBarrier {
   async #wait(timeoutMs: number): Promise<SluiceError | undefined> {
     if (this.failure !== undefined) return this.failure;
     const { clock } = this.#cluster.dependencies;
-    const settled = this.#cluster.output.whenSettled().then(() => true);
+    const settled = this.#cluster.output.whenSettled({ flush: timeoutMs < Infinity }).then(() => true);
     if (!(await withTimeout(clock, timeoutMs, settled))) return this.failure ?? stillBuffered(timeoutMs);
     // An unawaited `send` that has failed ends the process in this turn, which must happen before the commit.
     await new Promise<void>((resolve) => clock.afterTurn(resolve));
@@ -72,6 +75,6 @@ function stillBuffered(timeoutMs: number): SluiceError {
   const message = `records that the client's producers had accepted were not acknowledged within ${timeoutMs} ms`;
   return new SluiceError('DELIVERY_TIMED_OUT', message, {
     retriable: true,
-    remedy: "Check the producers' topics, and keep lingerMs well below this time.",
+    remedy: "Check that the producers' topics are available.",
   });
 }
