@@ -7,6 +7,10 @@ const MISTAKES = {
   Key: 'key',
   kye: 'key',
   PartitionKey: 'key',
+  partition_key: 'key',
+  PARTITION_KEY: 'key',
+  'partition-key': 'key',
+  partition_id: 'partition',
   header: 'headers',
   timeStamp: 'timestamp',
   partitionId: 'partition',
@@ -24,6 +28,7 @@ test('a near miss of an absent field is rejected, and partitionKey always is', (
 
 test('other extra fields and inherited ones are allowed', () => {
   const names = ['id', 'type', 'time', 'offset', 'size', 'rawKey', 'exactTimestamp', 'timestampType', 'position'];
-  for (const name of names) rejectMisspelledFields({ ...RECORD, [name]: 1 });
+  for (const name of [...names, 'raw_key', 'timestamp_type', 'leader_epoch'])
+    rejectMisspelledFields({ ...RECORD, [name]: 1 });
   rejectMisspelledFields(Object.assign(Object.create({ header: () => undefined }), RECORD));
 });

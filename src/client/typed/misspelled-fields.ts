@@ -32,7 +32,9 @@ function lookalikeOf(name: string): string {
   if (name.length > MAX_NAME_LENGTH) return '';
   let field = lookalikes.get(name);
   if (field === undefined) {
-    field = name.toLowerCase() === 'partitionkey' ? 'key' : (nearestName(name, RECORD_FIELDS) ?? '');
+    // Snake case and kebab case count as the same name in camel case.
+    const joined = name.replaceAll(/(?<=[a-z])[-_](?=[a-z])/gi, '');
+    field = joined.toLowerCase() === 'partitionkey' ? 'key' : (nearestName(joined, RECORD_FIELDS) ?? '');
     lookalikes.set(name, field);
   }
   return field;
