@@ -77,6 +77,20 @@ describe('the import dialog', { skip: skipReason }, () => {
     assert.deepEqual([values.length, values.at(-1)], [3000, '{"city":"Köln €"}']);
   });
 
+  it('refuses another encoding for a file that is UTF-8, unless it has only ASCII', async () => {
+    await served.client.admin().createTopic({ name: 'garbled' });
+    await page.open(served, '/topics/garbled');
+    await choose('cities.csv', Buffer.from(`city\r\n${`${lineOf(0)}\r\n`.repeat(2999)}Köln\r\n`));
+    await page.field('Encoding').selectOption('windows-1252');
+    await page.button('Import').click();
+    assert.match(await alert(), /is UTF-8, which WINDOWS-1252 would garble. No records were sent/);
+    await page.open(served, '/topics/garbled');
+    await choose('cities.csv', Buffer.from('city\r\nBonn\r\n'));
+    await page.field('Encoding').selectOption('windows-1252');
+    await page.apply('Import');
+    assert.deepEqual(await valuesOf('garbled'), ['{"city":"Bonn"}']);
+  });
+
   it('needs no encoding for a byte-order mark, or for the binary values that kcat exports', async () => {
     await page.open(served, '/topics/marked');
     await choose('cities.txt', Buffer.from('\ufeffKöln', 'utf16le'));
