@@ -25,6 +25,26 @@ export function testExportOutcomes(context: Context): void {
     await served.client.admin().deleteTopic('report');
   });
 
+  it('counts the records of an export on which the filter could not be evaluated', async () => {
+    const { served, page } = context();
+    await served.client.admin().createTopic({ name: 'totals', partitions: 1 });
+    const values = ['{"total":2000}', '{"total":"1500,50"}', '{}', '{"total":"9,90"}'];
+    await served.client.producer().sendAll(values.map((value) => ({ topic: 'totals', value })));
+    await page.open(served, `/topics/totals/records?filter=${encodeURIComponent('value.total > 1000')}`);
+    await page.otherAction('Export records');
+    const download = await startExport(page);
+    assert.equal(
+      readFileSync(await download.path(), 'utf8')
+        .trim()
+        .split('\n').length,
+      1,
+    );
+    const notice = page.page.getByRole('alert').filter({ hasText: 'totals was exported' });
+    assert.match((await notice.textContent())!, /could not be evaluated on 2 records.*offset 1 of partition 0/);
+    await page.button('Dismiss').click();
+    await served.client.admin().deleteTopic('totals');
+  });
+
   it('shows why an export failed, both during the download and before it', async () => {
     const { served, page } = context();
     const error = page.page.getByRole('alert').filter({ hasText: 'The export of doomed failed' });

@@ -5,6 +5,7 @@
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { invalidRequest, requestErrorOf } from '../../../../server/http/request-error.ts';
 import { Download } from '../../../../server/http/responses.ts';
+import type { FilterFailures } from '../../../inspect/search/filter-failures.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import type { ExportOutcome } from './export-types.ts';
 
@@ -15,6 +16,9 @@ const INTERRUPTED = {
   remedy: null,
 };
 const UNEXPECTED = { code: 'UNEXPECTED', message: 'An unexpected error occurred.', remedy: 'See the console log.' };
+
+/** The chunks of an export. They return the records on which its filter could not be evaluated. */
+export type ExportedLines = AsyncGenerator<string, FilterFailures | undefined, void>;
 
 /** By connection, so that users do not see each other's errors. */
 const outcomes = new WeakMap<Cluster, Map<string, ExportOutcome>>();
@@ -52,8 +56,7 @@ async function trackExport(request: ApiRequest, handle: Route['handle']): Promis
   const { contentType, chunks, fileName } = (await handle(request).catch(fail)) as Download;
   async function* tracked(): AsyncGenerator<string | Buffer, void, void> {
     try {
-      yield* chunks;
-      finish({ state: 'done' });
+      finish({ state: 'done', filterFailures: yield* chunks as ExportedLines });
     } catch (error) {
       fail(error);
     } finally {

@@ -19,6 +19,7 @@ import { CsvReport } from '../../../inspect/record-text/csv-report.ts';
 import type { BrowsedRecord, ChosenDecoder, ErrorResponse, RecordsEvent } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
+import type { ExportedLines } from './export-outcomes.ts';
 import { importRoutes } from './import-routes.ts';
 import { produceRecords } from './produce-records.ts';
 import { browsedRecord, decodedRecord, recordLine } from './record-data.ts';
@@ -158,17 +159,17 @@ async function committedEnds({ cluster, topic, partitions, signal }: RecordSearc
 }
 
 /** Throws on a corrupt batch, so that an incomplete file is not mistaken for a complete one. */
-async function* exportedLines(
-  search: RecordSearch<string>,
-  header: string,
-  footer = '',
-): AsyncGenerator<string, void, void> {
+async function* exportedLines(search: RecordSearch<string>, header: string, footer = ''): ExportedLines {
+  const { decoder } = search;
+  // `reachesLimit` may have counted the same records.
+  if (decoder !== undefined) decoder.failures = undefined;
   if (header !== '') yield header;
   for await (const event of runCountedSearch(search)) {
     if (event.type === 'records') yield event.records.join('');
     else if (event.type === 'damage') throw event.error;
   }
   if (footer !== '') yield footer;
+  return decoder?.failures;
 }
 
 /** Downloads one untruncated record in the export format, or the raw bytes of its key or value. */
