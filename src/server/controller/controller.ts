@@ -145,6 +145,7 @@ import {
 import {
   alterScramCredentials,
   alterScramCredentialsErrorResponse,
+  hasScramCredential,
   importScramCredentials,
 } from './scram-credentials.ts';
 import { createTopicsErrorResponse, createTopicsInSteps, deleteTopics, deleteTopicsErrorResponse } from './topics.ts';
@@ -358,11 +359,19 @@ export class Controller {
     { owner, requester }: { readonly owner: Principal; readonly requester: Principal },
   ): Promise<CreateDelegationTokenResponse> {
     const context = this.#tokenContext(requester);
+    const rejected = (errorCode: ErrorCode) => ({
+      records: [],
+      result: tokenNotCreated(errorCode, { owner, requester }, 0),
+    });
+    const hadCredential = hasScramCredential(this.#quorum.image(), owner);
     return this.#respond(
-      (image) =>
-        supports(image, 'delegationTokens')
-          ? createDelegationToken(request, owner, context, { random: this.#random })
-          : { records: [], result: tokenNotCreated(ErrorCode.UNSUPPORTED_VERSION, { owner, requester }, 0) },
+      (image) => {
+        if (!supports(image, 'delegationTokens')) return rejected(ErrorCode.UNSUPPORTED_VERSION);
+        // A deletion that is still being written has not closed the user's connections, and would not revoke this token.
+        if (hadCredential && !hasScramCredential(image, owner))
+          return rejected(ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+        return createDelegationToken(request, owner, context, { random: this.#random });
+      },
       ({ errorCode }) => tokenNotCreated(errorCode, { owner, requester }, -1),
       'low',
     );

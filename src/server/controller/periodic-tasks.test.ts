@@ -5,6 +5,7 @@ import { type Logger, silentLogger } from '../../common/base/logging/logger.ts';
 import { seededRandom } from '../../common/base/random.ts';
 import { SimulatedClock } from '../../common/base/simulated-clock.test-support.ts';
 import { MOVE_ACTION } from '../../common/protocol/apis/sluice-move.ts';
+import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { userPrincipal } from '../../common/security/principal.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { loadBrokerConfig } from '../config/load-broker-config.ts';
@@ -15,10 +16,11 @@ import { Controller } from './controller.ts';
 import { after, directoryOfBroker, type ImageSpec, imageOf, partitionOf, TOPIC_ID } from './image.test-support.ts';
 import { partitionRecords } from './new-partitions.ts';
 
-/** A quorum in memory. It commits at once, or rejects every write while `isFailing` is set. */
+/** A quorum in memory. It commits at once unless `isSlow` is set, or rejects every write while `isFailing` is set. */
 class MemoryQuorum {
   current: MetadataImage;
   isFailing = false;
+  isSlow = false;
 
   constructor(image: MetadataImage) {
     this.current = image;
@@ -30,6 +32,7 @@ class MemoryQuorum {
 
   readonly append: MetadataQuorum['append'] = async (records) => {
     if (this.isFailing) throw new SluiceError('METADATA_WRITE_FAILED', 'no');
+    if (this.isSlow) await undefined;
     this.current = after(this.current, records);
     return this.current.offset;
   };
@@ -285,6 +288,27 @@ test('a failure that recurs on every retry is logged once a minute', async () =>
   warnings.length = 0;
   await retry(10_000);
   assert.equal(warnings.filter((message) => message === 'Cannot change the cluster metadata').length, 1);
+  controller.close();
+});
+
+test("no token is created while its owner's last credential is being deleted", async () => {
+  const { controller, quorum } = worldOf(THREE, { 'delegation.token.secret.key': 'k' }, false);
+  controller.roleChanged(true);
+  const request = { ownerPrincipalType: null, ownerPrincipalName: null, renewers: [], maxLifetimeMs: -1 };
+  const create = async (name: string) =>
+    (await controller.createDelegationToken(request, { owner: userPrincipal(name), requester: userPrincipal(name) }))
+      .errorCode;
+  const credential = { name: 'alice', mechanism: 1 };
+  const secret = { iterations: 4096, salt: Buffer.alloc(16), saltedPassword: Buffer.alloc(32) };
+  await controller.alterScramCredentials({ deletions: [], upsertions: [{ ...credential, ...secret }] });
+  assert.equal(await create('alice'), ErrorCode.NONE);
+  quorum.isSlow = true;
+  const deletion = controller.alterScramCredentials({ deletions: [credential], upsertions: [] });
+  const errorCodes = await Promise.all([create('alice'), create('with-certificate')]);
+  await deletion;
+  assert.deepEqual(errorCodes, [ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, ErrorCode.NONE]);
+  const owners = [...quorum.current.security.delegationTokens.values()].map(({ owner }) => owner);
+  assert.deepEqual(owners, ['User:with-certificate']);
   controller.close();
 });
 

@@ -9,6 +9,7 @@ import type {
   SluiceImportUsersResponse,
 } from '../../common/protocol/apis/sluice-import-users.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import type { Principal } from '../../common/security/principal.ts';
 import {
   hash,
   MAX_ITERATIONS,
@@ -81,6 +82,11 @@ export function alterScramCredentials(
 function isLastCredential({ security }: MetadataImage, { name, mechanism }: Deletion): boolean {
   const others = SCRAM_MECHANISMS.map(scramCode).filter((code) => code !== mechanism);
   return !others.some((code) => security.scramCredentials.has(scramKey({ name, mechanism: code })));
+}
+
+export function hasScramCredential({ security }: MetadataImage, { type, name }: Principal): boolean {
+  const keys = SCRAM_MECHANISMS.map((each) => scramKey({ name, mechanism: scramCode(each) }));
+  return type === 'User' && keys.some((key) => security.scramCredentials.has(key));
 }
 
 export function alterScramCredentialsErrorResponse(
