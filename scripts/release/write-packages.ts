@@ -3,7 +3,7 @@
  *
  * usage: npm run packages [-- --scope NAME] [--out DIRECTORY]
  */
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
@@ -16,6 +16,7 @@ import { clientFields } from '../build/kafkajs-package.ts';
 import { CLIENT_ENTRIES, entryFields, filesOf, packageNames, standInVersion } from '../build/packages.ts';
 import { writeSbom } from '../build/sbom.ts';
 import { runAsProgram } from '../run-as-program.ts';
+import { replaceDeadLinks } from './packaged-links.ts';
 import { npm } from './run-npm.ts';
 import { scopePages } from './scoped-pages.ts';
 
@@ -39,6 +40,8 @@ async function main(): Promise<void> {
     if (values.scope !== undefined)
       for (const own of ['full', 'client', 'kafkajs'] as const)
         scopePages(folders[own], own, { names, image: process.env['IMAGE_NAME'] });
+    const repository = repositoryUrl();
+    replaceDeadLinks(folders.full, repository && `${repository}/blob/${process.env['GITHUB_SHA'] ?? 'HEAD'}`);
     const tarballs = await npm(folder, 'pack', '--silent', '--pack-destination', target, ...Object.values(folders));
     for (const name of tarballs.split('\n')) console.log(join(target, name.trim()));
   } finally {
@@ -51,6 +54,7 @@ function fillFull(folder: string, name: string): string {
   const { scripts: _scripts, devDependencies: _tools, ...manifest } = readManifest(projectRoot);
   for (const path of manifest.files as string[]) {
     if (!path.startsWith('!')) cpSync(join(projectRoot, path), join(folder, path), { recursive: true });
+    else for (const each of globSync(path.slice(1), { cwd: folder })) rmSync(join(folder, each), { recursive: true });
   }
   writeJson(join(folder, 'package.json'), { ...manifest, name });
   return folder;
@@ -89,10 +93,15 @@ function fillKafkajs(folder: string, name: string, isScoped: boolean): string {
 
 /** npm rejects a package with provenance unless this field names the repository whose workflow publishes it. */
 function addRepository(folder: string): void {
-  const { GITHUB_SERVER_URL: server = 'https://github.com', GITHUB_REPOSITORY: name } = process.env;
-  if (!name) return;
-  const repository = { type: 'git', url: `git+${server}/${name}.git` };
+  const url = repositoryUrl();
+  if (url === undefined) return;
+  const repository = { type: 'git', url: `git+${url}.git` };
   writeJson(join(folder, 'package.json'), { ...readManifest(folder), repository });
+}
+
+function repositoryUrl(): string | undefined {
+  const { GITHUB_SERVER_URL: server = 'https://github.com', GITHUB_REPOSITORY: name } = process.env;
+  return name ? `${server}/${name}` : undefined;
 }
 
 function readManifest(folder: string) {

@@ -1,6 +1,16 @@
 /** The tarballs of `npm run packages`, in projects outside the repository. */
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -104,6 +114,19 @@ test('the packages stay within their size limits, and the client has no dependen
       [undefined, undefined, NATIVE_PACKAGES],
     );
   }
+});
+
+test('the installed manual has no dead links', () => {
+  const folder = join(large, 'node_modules', 'sluice');
+  const links = globSync(['*.md', 'docs/**/*.md'], { cwd: folder }).flatMap((page) => {
+    const prose = readFileSync(join(folder, page), 'utf8').replaceAll(/^```[\s\S]*?^```/gm, '');
+    return Array.from(prose.matchAll(/\]\(([^)\s#:]+)[#)]/g), ([, target]) => join(page, '..', target!));
+  });
+  assert.ok(links.length > 100);
+  assert.deepEqual(
+    links.filter((path) => !existsSync(join(folder, path))),
+    [],
+  );
 });
 
 test('the SBOM of each package and its NOTICE list the bundled packages with their installed versions', () => {
