@@ -52,11 +52,9 @@ export async function backUpAutomatically(
   if (found?.last?.cutAt !== undefined) await onSaved(found.last.cutAt, found.last.missing);
   const { store } = found ?? openSeries(tier, options.series ?? backupId(nowMs), cluster.clusterId ?? '', dependencies);
   const rate = new ByteRate(dependencies.clock, () => options.maxBytesPerSecond ?? Infinity);
-  // Full copies in every backup would delay the other topics, and older backups hold an erased value for this long anyway.
-  const erasuresSince = nowMs - (nowMs % options.retentionMs);
   const { manifest } = await createBackup(
     { ...job, store, throttle: rate.throttle },
-    { ...selection, allowOutages: true, full: false, verify: false, erasuresSince },
+    { ...selection, allowOutages: true, full: false, verify: false },
   );
   await onSaved(timeOfConsistencyPoint(manifest), manifest.missing);
   if (await hasRunningRestore(tier, dependencies.clock.wallMs(), signal)) return;

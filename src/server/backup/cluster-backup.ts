@@ -16,14 +16,7 @@ import { memoryLimits } from '../system/process/memory-limits.ts';
 import type { Commit } from './consistency/commits.ts';
 import { offsetsAt } from './consistency/marker-wait.ts';
 import { type Job, nameOf, someOf } from './job.ts';
-import {
-  EFFECTIVE_CONFIGS,
-  isJobQueue,
-  type Manifest,
-  type SavedPartition,
-  type SavedTopic,
-  timeOfBackup,
-} from './manifest.ts';
+import { EFFECTIVE_CONFIGS, isJobQueue, type Manifest, type SavedPartition, type SavedTopic } from './manifest.ts';
 import { PartitionBackup, type PartitionBackupPlan } from './partition-backup.ts';
 import type { SavingJob } from './parts.ts';
 import { describeAll, explicitConfigs } from './save-settings.ts';
@@ -33,12 +26,6 @@ export interface LogEnds {
   readonly readAt: Timestamp;
   /** Keyed by partition name. */
   readonly offsets: ReadonlyMap<string, FoundOffset>;
-}
-
-interface EarlierBackups {
-  readonly earlier: ReadonlyMap<string, SavedTopic>;
-  readonly last: Manifest | undefined;
-  readonly erasuresSince: Timestamp | undefined;
 }
 
 type Topic = Omit<SavedTopic, 'partitions'>;
@@ -62,11 +49,9 @@ export class ClusterBackup {
   readonly #topics = new Map<string, TopicBackup>();
   /**
    * The topics that erase data by compaction. Nothing tells a client which records the cleaner has removed, so no
-   * file of these topics from before `#erasuresSince` is reused.
+   * earlier file of these topics is reused.
    */
   readonly #erasing = new Set<string>();
-  readonly #erasuresSince: Timestamp;
-  readonly #lastStartedAt: Timestamp;
   readonly #leftOut = new Set<string>();
   readonly #progress = { step: 'saving' as const, done: 0, total: 0, bytes: 0 };
   #written = Promise.resolve();
@@ -74,15 +59,13 @@ export class ClusterBackup {
   constructor(
     job: Job & SavingJob,
     selection: Selection,
-    { earlier, last, erasuresSince = Infinity }: EarlierBackups,
+    { earlier, last }: { earlier: ReadonlyMap<string, SavedTopic>; last: Manifest | undefined },
     checkpoint: (topics: SavedTopic[]) => Promise<void>,
   ) {
     this.#job = job;
     this.#selection = selection;
     this.#earlier = earlier;
     this.#last = new Map(last?.topics.map((topic) => [topic.id, topic]));
-    this.#erasuresSince = erasuresSince;
-    this.#lastStartedAt = last === undefined ? 0 : timeOfBackup(last.id);
     this.#checkpoint = checkpoint;
   }
 
@@ -264,15 +247,8 @@ export class ClusterBackup {
       isInLastBackup: this.#last.has(topic.id),
       isCompacted: isCompacted(topic),
       isTiered: isOn(topic, 'remote.storage.enable'),
-      ...(!this.#mayHoldErased(topic, partition, usable.earlier) && usable),
+      ...(!this.#erasing.has(name) && usable),
     });
-  }
-
-  #mayHoldErased({ name, id }: Topic, partition: number, saved: SavedPartition | undefined): boolean {
-    if (saved === undefined || !this.#erasing.has(name)) return false;
-    // The last backup chose its files when it started. Newer ones are from an interrupted backup.
-    const isFromLast = this.#last.get(id)?.partitions[partition]?.completeAt === saved.completeAt;
-    return Math.min(saved.completeAt, isFromLast ? this.#lastStartedAt : Infinity) < this.#erasuresSince;
   }
 }
 

@@ -2,7 +2,6 @@
 import { listTopics } from '../../client/admin/topics.ts';
 import { isOutage, OUTAGE_REMEDY } from '../../client/cluster/silent-brokers.ts';
 import { SluiceError } from '../../common/base/errors.ts';
-import type { Timestamp } from '../../common/base/units.ts';
 import { partitionName } from '../../common/base/units.ts';
 import { ClusterBackup } from './cluster-backup.ts';
 import { withUndoneCommits } from './consistency/commits.ts';
@@ -36,8 +35,6 @@ import { readRecordFile, verifyFiles } from './verify.ts';
 export interface CreateOptions extends Selection {
   /** Do not reuse any files from earlier backups. */
   readonly full: boolean;
-  /** A topic with a maximum compaction lag is copied in full unless that was done since this time. By default, it always is. */
-  readonly erasuresSince?: Timestamp;
   /** Verify the checksums of reused files, not just their sizes. */
   readonly verify: boolean;
   /** The data loss codes that the user accepts. */
@@ -96,7 +93,7 @@ async function saveCluster(given: Job, options: CreateOptions) {
   const internalTopicIds = listed.filter(isInternal).map((topic) => topic.id);
   const [{ clusterId }, { incarnationIds }] = [cluster, options];
   const base = { id, clusterId, internalTopicIds, incarnationIds, groups: [], notes: [], ...NO_SETTINGS };
-  const backup = new ClusterBackup(job, options, { earlier, last, erasuresSince: options.erasuresSince }, (topics) =>
+  const backup = new ClusterBackup(job, options, { earlier, last }, (topics) =>
     writeManifest(store, UNFINISHED_NAME, { ...base, topics }),
   );
   try {

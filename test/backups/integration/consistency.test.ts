@@ -73,11 +73,11 @@ async function start(context: TestContext, config = {}, dataDirectory = temporar
     write: (value: string, name = topic) => producer.send({ topic: name, value }),
     backUp: (store: BackupStore, options: Partial<CreateOptions> = {}) =>
       createBackup({ ...job, store }, { topics: [], full: false, verify: false, ...options }),
-    backUpInto: (url: string, retentionMs = 2 ** 50) =>
+    backUpInto: (url: string) =>
       backUpAutomatically(
         job,
         openObjectStore(url),
-        { exclude: [], retentionMs, credentials: [], notes: [], series: undefined },
+        { exclude: [], retentionMs: 2 ** 50, credentials: [], notes: [], series: undefined },
         async () => undefined,
       ),
   };
@@ -291,26 +291,6 @@ test('automatic backups omit credentials and excluded topics, and continue after
   });
   assert.deepEqual(await listBackupIds(store), earlier, 'the original may only be stopped');
   assert.equal((await listSeries(openObjectStore(url))).length, 2);
-});
-
-test('automatic backups copy a topic with a maximum compaction lag in full once per retention period', async (context) => {
-  const [url, source] = [`file://${temporary()}`, await start(context, { 'log.cleaner.backoff.ms': '10' })];
-  await source.admin.createTopic({
-    name: topic,
-    configs: { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '100' },
-  });
-  const producer = source.client.producer();
-  for (const value of ['erased', 'kept']) await producer.send({ topic, key: value, value });
-  await source.backUpInto(url);
-  const store = await findBackupStore(url);
-  const [firstFile] = recordFilesOf((await newest(store)).topics)[0]!;
-  const isReused = async () => recordFilesOf((await newest(store)).topics).some(([name]) => name === firstFile);
-  await producer.send({ topic, key: 'erased', value: null });
-  await until(async () => !(await valuesOf(source.client)).includes('erased'));
-  await source.backUpInto(url);
-  assert.equal(await isReused(), true);
-  await source.backUpInto(url, 1);
-  assert.equal(await isReused(), false);
 });
 
 test('the last automatic backup before a deletion is retained', async (context) => {
