@@ -10,9 +10,11 @@ import { NAMED_TYPES, TypeWriter } from './json-types.ts';
 
 const CONNECTION_OPTIONS = ['--brokers', '--profile', '--command-config', '--cluster-id', '--timeout'];
 /** An option that this many commands declare identically is described only under "Common options". */
-const MIN_COMMON_OPTION_USES = 10;
-/** A command that shares this many options with an earlier sibling links to their descriptions. */
-const MIN_SHARED_OPTIONS = 4;
+const MIN_COMMON_OPTION_USES = 8;
+/** A command that shares this many options with an earlier command links to their descriptions. */
+const MIN_SHARED_OPTIONS = 3;
+/** These commands describe their shared options, although less important ones precede them on the page. */
+const DESCRIBED_FIRST = ['sluice start', 'sluice backup restore'];
 const RUNS_BROKERS = ['start', 'demo', 'test-cluster'];
 
 const HEAD = `# Command-line (CLI) reference
@@ -315,13 +317,15 @@ function page(): string {
   const types = new TypeWriter();
   const commonRows = commonOptionRows(commands);
   const described: DescribedRows = new Map();
+  const order = new Set([...commands.filter((command) => DESCRIBED_FIRST.includes(pathOf(command))), ...commands]);
+  const sections = new Map([...order].map((command) => [command, section(command, commonRows, described, types)]));
   const body = [
     commonOptions(commonRows),
     RULES,
     tokens(),
     COMING_FROM,
     '## Commands\n',
-    ...commands.map((command) => section(command, commonRows, described, types)),
+    ...commands.map((command) => sections.get(command)),
     '## JSON types\n',
     ...Object.keys(NAMED_TYPES).map((name) => `### ${name}\n\n${codeBlock('ts', types.declaration(name))}`),
   ].join('\n');
@@ -442,11 +446,10 @@ function section(command: Command, commonRows: readonly string[], described: Des
   ].join('\n');
 }
 
-/** The earlier subcommand of the same noun that describes the most options of `command`. Top-level commands are self-contained. */
+/** The command that already describes the most options of `command`. Top-level commands are self-contained. */
 function sharedOptions(command: Command, described: DescribedRows): { path: string; options: Option[] } | undefined {
   if (command.parent?.parent === null) return undefined;
   return [...described]
-    .filter(([other]) => other.parent === command.parent)
     .map(([other, rows]) => ({
       path: pathOf(other),
       options: listedOptions(command).filter((option) => rows.includes(optionRow(option))),
