@@ -6,10 +6,10 @@ import { FOREIGN_CONFIGS, SLUICE_STATE, type StateRow } from '../../src/server/s
 import { table, writeGenerated } from './generated-page.ts';
 
 const VERSIONS: Readonly<Record<StateRow[3], string>> = {
-  '786f72c': '0.1.0 build 1',
-  '78167f8': '0.1.0 build 2',
-  a6113bd7: '0.1.0 build 3',
-  '2df36557': '0.1.0 build 4',
+  '786f72c': '0.1.0',
+  '78167f8': '0.1.0',
+  a6113bd7: '0.1.0',
+  '2df36557': '0.1.0',
   b27b31ee: '0.1.0',
   ec63572a: '0.2.0',
   ef652a76: '0.3.0',
