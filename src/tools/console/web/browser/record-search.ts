@@ -160,7 +160,7 @@ export class RecordSearch {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     const state = this.state.peek();
-    let records = state.records;
+    let records = this.#changes.records ?? state.records;
     if (this.#found.length > 0) {
       records = [...records, ...this.#found];
       if (this.isLive) records = withoutDuplicates(records).sort(compareLive).slice(0, MAX_LIVE_RECORDS);
