@@ -190,6 +190,16 @@ describe('durability', () => {
     assert.deepEqual(follower.fetches, ['incremental 1@0', 'incremental 0@1 2@0']);
   });
 
+  it('reports no error if a partition is deleted while it waits for an fsync', async () => {
+    const follower = await fetching({});
+    const flush = holdNextFlush(follower.partitions[0]);
+    await follower.respond({ 0: { records: batch(0) } });
+    follower.fetcher.remove(follower.partitions[0]);
+    flush.reject(new SluiceError('STORAGE_FAILED', 'the log is closed'));
+    await follower.settle();
+    assert.deepEqual(follower.logged('error'), []);
+  });
+
   it('waits up to 10 ms for a write, and then fetches the other partitions without it', async () => {
     const follower = await fetching({}, {});
     const write = holdWrites(follower.partitions[0]);

@@ -628,6 +628,8 @@ export class ReplicaFetcher {
   }
 
   #handleFailure(followed: FollowedPartition, error: unknown): void {
+    // Deleting a topic closes its log, which fails a pending commit. A log reports its own disk errors.
+    if (!this.#isFollowed(followed)) return;
     const { log } = followed.partition;
     followed.transition('probe');
     if (log.failure === undefined && error instanceof SluiceError === false) {
