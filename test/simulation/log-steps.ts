@@ -140,6 +140,8 @@ export async function runStep(world: LogWorld, step: Step): Promise<void> {
   world.disk.random = random;
   const partition = world.partitions[random.below(world.partitions.length)]!;
   try {
+    // These steps write synchronously, whereas a broker's append would wait here. The journal's model covers that wait.
+    if (!world.isOffline(partition) && Log.partsOf(world.logOf(partition)).barrier.needsFlush) await world.settle();
     await ACTIONS[step.kind]({ world, partition, random });
   } catch (error) {
     const isExpected = !world.disk.isUp || world.isFull || world.isOffline(partition);

@@ -139,6 +139,21 @@ describe('an append right after a truncation', () => {
     assert.deepEqual(world.values().slice(0, 2), ['first', 'second']);
   });
 
+  test('does not wait for that fsync if the log was emptied', async () => {
+    const { world, log, endFsync } = await truncating();
+    endFsync();
+    await world.settle();
+    await world.write(log, 'own fsync', 'journaled');
+    world.disk.syncDelay = (path) => (path === SEGMENT ? new Promise(() => undefined) : undefined);
+    void log.flush();
+    await world.settle();
+    log.truncateFullyAndStartAt(0);
+    const outcome = log.appender.appendAsFollower(
+      buildBatch({ records: [{ key: null, value: Buffer.from('kept'), timestamp: 0 }] }),
+    );
+    assert.deepEqual([outcome.ok, world.values()], [true, ['kept']]);
+  });
+
   test('is written when that fsync has ended', async () => {
     const { world, acknowledged, endFsync } = await truncating();
     endFsync();

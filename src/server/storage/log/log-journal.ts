@@ -159,11 +159,11 @@ export class LogJournal implements JournaledLog {
     return this.#token?.state === 'cancelled' ? this.#token : undefined;
   }
 
-  /** Whether only the running flush can tell if the cancelled entries have reached their segments. */
+  /** Whether only the running flush can tell if the cancelled entries have reached their segments. An emptied segment needs none. */
   get cancellationMustWait(): boolean {
     const { segments, offsets } = this.#log;
     if (this.cancelledToken === undefined) return false;
-    return segments.from(offsets.recoveryPoint).some(({ hasUnconfirmedSync }) => hasUnconfirmedSync);
+    return segments.from(offsets.recoveryPoint).some(({ hasUnconfirmedSync, size }) => hasUnconfirmedSync && size > 0);
   }
 
   /** Throws the I/O error. */
