@@ -28,11 +28,10 @@ export function isNumberedHeader(columns: readonly string[]): boolean {
  */
 export function isHeaderWithIndex(
   [, ...names]: readonly string[],
-  [index = '', ...cells]: readonly string[],
+  [, ...cells]: readonly string[],
   line: string,
 ): boolean {
-  if (FIRST_ROW_NUMBER.test(line) || differsFromData(names, cells)) return true;
-  return dataKindOf(index) !== undefined && names.every((name) => dataKindOf(name) === undefined);
+  return FIRST_ROW_NUMBER.test(line) || differsFromData(names, cells);
 }
 
 /** Whether two rows of a one-column file, split at `|`, are really the header and the first row of a table below a title. */

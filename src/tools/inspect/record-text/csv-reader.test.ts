@@ -125,10 +125,10 @@ test('an unnamed first column is the index, if it has values', async () => {
   }
 });
 
-test('the exports of pandas and R need no confirmation, whatever their index is', async () => {
+test('the exports of pandas and R need no confirmation if their rows are numbered or differ from the header', async () => {
   for (const text of [
-    ',city\n17,Oslo\n3,Rome',
-    ',city\n2026-01-08,Oslo\n2026-01-09,Rome',
+    ',city,visits\n17,Oslo,1\n3,Rome,2',
+    ',city,visits\n2026-01-08,Oslo,1\n2026-01-09,Rome,2',
     ',country,2025,2026\n0,Peru,1,2\n1,Chad,3,4',
     '"","country","2025"\n"1","Peru",1\n"2","Chad",3',
     ',price\ncount,2.0\nmean,9.5',
@@ -139,12 +139,18 @@ test('the exports of pandas and R need no confirmation, whatever their index is'
     assert.equal((await read(text)).filter((result) => /^,\{"index":/.test(String(result))).length, 2, text);
 });
 
+test('a filtered pandas export that has only text imports once its header is confirmed', async () => {
+  assert.deepEqual(await read(',city\n17,Oslo', { columns: 'first-row' }), [[null, '{"index":"17","city":"Oslo"}']]);
+});
+
 test('data or a title that begins with an empty cell does not pass for a header with an index', async () => {
   for (const [text, line] of [
     [',Smith,Oslo\nDr,Jones,Bergen', 2],
     [',Smith,2026-01-08,19.90\n17,Jones,2026-01-09,5', 2],
     [',Smith,Oslo\n,Lee,Rome\nDr,Jones,Bergen', 3],
-    [',Smith,Oslo\n17,Jones,Bergen\n,Lee,Rome', 3],
+    [',Smith\n17,Jones', 2],
+    [',Smith\n2026-01-08,Jones', 2],
+    [',Smith,Oslo\n0,Jones,Bergen\n,Lee,Rome', 3],
     [',Sales report\nid,name\n1,a', 2],
     [',Q1,Q2\nregion,sales,sales\nnorth,1,2', 2],
     [',0\n,5', 2],
