@@ -75,11 +75,16 @@ test('a value that would change when encoded is rejected', () => {
   assertCarried('1767225600000', new Date('2026-01-01'), MILLIS);
   assertCarried('1230', /a time such as/, TIME);
   assertCarried('2026-01-31T12:00+02:00', /without an offset/, long('local-timestamp-millis'));
-  assertCarried(16777217, /holds exactly/, 'float');
+  assertCarried(2n ** 53n + 1n, /one of/, ['float', 'double']);
   assertCarried(2n ** 53n + 1n, /holds exactly/, 'double');
   assertCarried('😀'.slice(0, 1), /surrogate/, 'string');
   assertCarried(new Map([['a', 1]]), /found a Map/, record('I', { name: 'a', type: ['null', 'int'] }));
   assertCarried(new Set(['a']), /found a Set/, { type: 'map', values: 'int' });
+});
+
+test('a float field rounds an integer', () => {
+  for (const value of [20000001, 20000001n]) assertCarried(value, 20000000, 'float');
+  assertCarried(20000001, 20000000, ['null', 'float']);
 });
 
 test('a property that is not in the schema is rejected unless it holds no data', () => {
@@ -266,11 +271,12 @@ function evolution(random: Random, depth: number): Evolution {
     const family = pick(FAMILIES);
     const [from, to] = [pick(family), pick(family)];
     const value = pick(from.values);
+    const written = from.type === 'float' ? Math.fround(Number(value)) : value;
     return {
       writer: from.type,
       reader: to.type,
       value,
-      check: (read) => assert.equal(to.meaning(read), from.meaning(value as never)),
+      check: (read) => assert.equal(to.meaning(read), from.meaning(written as never)),
     };
   }
   const { writer, reader, value, check } = evolution(random, depth - 1);

@@ -6,7 +6,6 @@ import { isBytes } from '../../base/bytes/is-bytes.ts';
 import { clipText } from '../../base/text/clip-text.ts';
 import { Decimal } from '../decimal.ts';
 import { ExactNumber } from '../exact-json.ts';
-import { shortestFloat } from '../shortest-float.ts';
 import { ValueError } from '../value-error.ts';
 import { logicalTypeOf } from './logical-types.ts';
 import type { Output } from './output.ts';
@@ -72,6 +71,8 @@ export function fitOf(type: AvroType, value: unknown, style: ValueStyle): number
   }
   if (kind === 'float' || kind === 'double') {
     const isSame = typeof value === 'bigint' ? BigInt(wire as number) === value : Object.is(wire, value);
+    // A `float` branch must not take an integer that a `double` branch would reject.
+    if (typeof value === 'bigint' && kind === 'float' && BigInt(Number(value)) !== value) return Fit.none;
     return isSame ? Fit.exact : Fit[kind];
   }
   return keepsForm(type, value, wire) ? Fit.exact : Fit.converted;
@@ -140,10 +141,7 @@ function integerOf(value: unknown, bits: 32 | 64): bigint {
   throw ValueError.expected(`an integer of ${bits} bits`, value);
 }
 
-/**
- * A fraction is rounded to the nearest value, because few fractions are exactly representable. An integer must be
- * exact.
- */
+/** Rounds to the nearest value, except that an integer in a `double` must keep its digits, because it may be an ID. */
 function floatOf(value: unknown, kind: 'float' | 'double', style: ValueStyle): number {
   if (value === 'NaN' || value === 'Infinity' || value === '-Infinity') return Number(value);
   if (typeof value === 'number' && !Number.isFinite(value)) return value;
@@ -151,11 +149,8 @@ function floatOf(value: unknown, kind: 'float' | 'double', style: ValueStyle): n
   if (!isNumeric) throw ValueError.expected('a number', value);
   const number = kind === 'float' ? Math.fround(Number(value)) : Number(value);
   if (!Number.isFinite(number)) throw ValueError.expected(`a number in the range of a ${kind}`, value);
-  if (number === value || !(typeof value === 'bigint' || Number.isSafeInteger(value))) return number;
-  const integer = BigInt(value as number | bigint);
-  if (BigInt(number) === integer) return number;
-  // Accept the shortest decimal representation of a number, such as 1e15, which is what people and JSON write.
-  const shortest = Decimal.of(kind === 'float' ? shortestFloat(number) : number);
-  if ((style === 'json' || typeof value === 'number') && shortest.toBigInt() === integer) return number;
-  throw ValueError.expected(`an integer that a ${kind} holds exactly`, value);
+  if (kind === 'float' || typeof value !== 'bigint' || BigInt(number) === value) return number;
+  // Accept the shortest decimal representation of a number, such as 1e23, which is what JSON writes.
+  if (style === 'json' && Decimal.of(number).toBigInt() === value) return number;
+  throw ValueError.expected('an integer that a double holds exactly', value);
 }

@@ -65,6 +65,12 @@ test('JSON keeps numeric precision, includes the zero values of fields without p
   );
 });
 
+test('a float field rounds an integer', () => {
+  const codec = parse(ORDER).codec();
+  for (const weight of [20000001, 20000001n, '20000001'])
+    assert.deepEqual(codec.encode({ weight }), codec.encode({ weight: 20000000 }));
+});
+
 test('an invalid value is rejected with the path of its field', () => {
   const codec = parse(ORDER).codec();
   const circular: { items: unknown[] } = { items: [] };

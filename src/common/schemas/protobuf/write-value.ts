@@ -2,7 +2,6 @@
 
 import { clipText } from '../../base/text/clip-text.ts';
 import { MAX_VALUE_DEPTH } from '../limits.ts';
-import { shortestFloat } from '../shortest-float.ts';
 import { ValueError } from '../value-error.ts';
 import { type FindSymbols, findAnyType } from './any-types.ts';
 import { bigintOfLong, fieldsOfMessage, type Library, libraryOf, unknownFieldsOf } from './library-messages.ts';
@@ -252,10 +251,7 @@ function integer(scalar: Scalar, value: unknown): number | bigint {
   return is64Bit(scalar) ? BigInt(whole) : Number(whole);
 }
 
-/**
- * A fraction is rounded to the nearest value of the type, because few are exactly representable. An integer must keep
- * its digits.
- */
+/** Rounds to the nearest value, except that an integer in a `double` must keep its digits, because it may be an ID. */
 function float(scalar: 'float' | 'double', value: unknown): number {
   if (typeof value === 'number' && scalar === 'double') return value;
   if (value === 'NaN' || value === 'Infinity' || value === '-Infinity') return Number(value);
@@ -263,13 +259,14 @@ function float(scalar: 'float' | 'double', value: unknown): number {
     throw ValueError.expected('a number', value);
   }
   const number = scalar === 'float' ? Math.fround(Number(value)) : Number(value);
-  if (Object.is(number, value) || (Number.isFinite(number) && !changesInteger(scalar, value, number))) return number;
+  if (Object.is(number, value)) return number;
+  if (Number.isFinite(number) && (scalar === 'float' || !changesInteger(value, number))) return number;
   throw ValueError.expected(`a number that fits a ${scalar}`, value);
 }
 
-function changesInteger(scalar: 'float' | 'double', given: unknown, rounded: number): boolean {
-  if (typeof given === 'number' ? !Number.isSafeInteger(given) : !/^-?\d+$/.test(String(given))) return false;
+function changesInteger(given: unknown, rounded: number): boolean {
+  if (!/^-?\d+$/.test(String(given))) return false;
   const whole = BigInt(String(given));
   // Decoded JSON has the shortest digits that round to a value, and must be accepted again.
-  return whole !== BigInt(rounded) && String(whole) !== String(scalar === 'float' ? shortestFloat(rounded) : rounded);
+  return whole !== BigInt(rounded) && String(whole) !== String(rounded);
 }
