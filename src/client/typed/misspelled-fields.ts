@@ -1,9 +1,19 @@
 /** Finds record fields that would be dropped by mistake. Other extra fields are allowed, so that a consumed record can be forwarded. */
 import { BoundedMap } from '../../common/base/collections/bounded-map.ts';
 import { SluiceError } from '../../common/base/errors.ts';
-import { nearestName } from '../../common/base/text/suggest.ts';
 
-const RECORD_FIELDS = ['topic', 'partition', 'key', 'value', 'headers', 'timestamp'];
+/** The record field that each name stands for. Names are in lower case, without separators. */
+const MEANT_FIELDS: ReadonlyMap<string, string> = new Map([
+  ['topic', 'topic'],
+  ['partition', 'partition'],
+  ['partitionid', 'partition'],
+  ['key', 'key'],
+  ['partitionkey', 'key'],
+  ['value', 'value'],
+  ['header', 'headers'],
+  ['headers', 'headers'],
+  ['timestamp', 'timestamp'],
+]);
 const MAX_CACHED_NAMES = 1000;
 /** Longer names resemble no field, and are not cached. */
 const MAX_NAME_LENGTH = 16;
@@ -23,7 +33,7 @@ export function rejectMisspelledFields(record: object): void {
 function checkExtraField(record: Readonly<Record<string, unknown>>, name: string): void {
   const field = lookalikeOf(name);
   if (field === '' || !Object.hasOwn(record, name) || record[name] === undefined) return;
-  if (name !== 'partitionKey' && record[field] !== undefined) return;
+  if (record[field] !== undefined) return;
   const message = `a record cannot be sent: it has the unknown field ${name}; did you mean ${field}?`;
   throw new SluiceError('UNSENDABLE_RECORD', message, { remedy: `Use ${field}, or remove ${name}.` });
 }
@@ -34,7 +44,7 @@ function lookalikeOf(name: string): string {
   if (field === undefined) {
     // Snake case and kebab case count as the same name in camel case.
     const joined = name.replaceAll(/(?<=[a-z])[-_](?=[a-z])/gi, '');
-    field = joined.toLowerCase() === 'partitionkey' ? 'key' : (nearestName(joined, RECORD_FIELDS) ?? '');
+    field = MEANT_FIELDS.get(joined.toLowerCase()) ?? '';
     lookalikes.set(name, field);
   }
   return field;
