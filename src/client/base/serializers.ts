@@ -39,10 +39,7 @@ export interface Serde<T, Input = T> extends Serializer<Input>, Deserializer<T> 
 
 /** UTF-8 text. Rejects what would become U+FFFD and so merge different keys: invalid bytes, and a lone surrogate in a key. */
 export const string: Readonly<Serde<string>> = Object.freeze({
-  serialize(content: string, place?: ContentPlace) {
-    if (place?.part !== 'key' || typeof content !== 'string' || content.isWellFormed()) return content;
-    throw new TypeError('it has a lone surrogate, which UTF-8 cannot hold. To replace it, call toWellFormed()');
-  },
+  serialize: rejectIllFormedKey<string>,
   deserialize(bytes: Buffer) {
     const text = decodeUtf8(bytes, 0, bytes.length);
     if (text !== undefined) return text;
@@ -51,6 +48,11 @@ export const string: Readonly<Serde<string>> = Object.freeze({
     );
   },
 });
+
+function rejectIllFormedKey<T>(content: T, place?: ContentPlace): T {
+  if (place?.part !== 'key' || typeof content !== 'string' || content.isWellFormed()) return content;
+  throw new TypeError('it has a lone surrogate, which UTF-8 cannot hold. To replace it, call toWellFormed()');
+}
 
 /** Like `string`, but replaces invalid text with U+FFFD. For queues and tools. */
 export const lenientString: Readonly<Serde<string>> = Object.freeze({
@@ -111,7 +113,7 @@ function stringifyWith(schema: StandardSchema, content: unknown): string {
 /** Keys and values of a producer that has no serializers. */
 export type Content = Uint8Array | string;
 
-export const unchanged: Serializer<Content> = { serialize: (content) => content };
+export const unchanged: Serializer<Content> = { serialize: rejectIllFormedKey };
 
 export const serializer = notASchema(fields<Serializer<unknown>>({ serialize: callback }, {}));
 export const deserializer = notASchema(fields<Deserializer<unknown>>({ deserialize: callback }, {}));
@@ -133,7 +135,8 @@ export function serialized<T>(
 ): Uint8Array | string | null {
   if (content === null || content === undefined) return null;
   let bytes: unknown = content;
-  if ((by as unknown) !== unchanged) {
+  // Skip the call and its argument allocation if it has nothing to reject.
+  if ((by as unknown) !== unchanged || (part === 'key' && typeof content === 'string' && !content.isWellFormed())) {
     try {
       bytes = by.serialize(content, { topic, part });
     } catch (cause) {

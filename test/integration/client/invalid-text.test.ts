@@ -10,6 +10,7 @@ test('string rejects invalid UTF-8 of any length when reading, and a lone surrog
   const producer = client.producer({ key: string, value: string });
   const record = { topic: 'names', partition: 0 };
   await assert.rejects(producer.send({ ...record, key: '\ud800', value: 'a' }), { code: 'SERIALIZATION_FAILED' });
+  await assert.rejects(client.producer().send({ ...record, key: 'a\udc00', value: 'a' }), /key .* lone surrogate/);
   await producer.send({ ...record, key: '\ufffd', value: '\ud800' });
   await client.producer().send({ ...record, key: LATIN1, value: Buffer.concat([Buffer.alloc(1000), LATIN1]) });
 
