@@ -36,6 +36,6 @@ export function checkTokenEndpointIsSafe({ protocol, hostname, origin }: URL): v
   if (protocol === 'https:' || isLoopback(hostname)) return;
   throw invalidOption(
     `sasl.tokenEndpoint would send the client secret to ${origin} in cleartext`,
-    'Use an https URL. If the brokers have no TLS either and you trust the network, set tls: false.',
+    'Use an https URL. If you trust the network to the identity provider, set sasl.allowHttp: true.',
   );
 }

@@ -24,8 +24,10 @@ export interface TokenCredentials {
 /** OAuth credentials for fetching tokens from an identity provider. Tokens are refreshed before they expire. */
 export interface EndpointCredentials {
   readonly mechanism: 'OAUTHBEARER';
-  /** An `https` URL, unless the host is a loopback address or the client has `tls: false`. */
+  /** An `https` URL, unless the host is a loopback address, `allowHttp` is set, or the client has `tls: false`. */
   readonly tokenEndpoint: string;
+  /** Allows a remote `http` token endpoint, to which the client secret travels in cleartext. Default false. */
+  readonly allowHttp?: boolean | undefined;
   readonly clientId: string;
   readonly clientSecret: string;
   readonly scope?: string | undefined;
@@ -69,7 +71,7 @@ export function tokenSource(
     const { token } = credentials;
     return () => withPrivateErrors('the token function', token);
   }
-  const { tokenEndpoint, clientId, clientSecret, scope, extensions, urlEncode } =
+  const { tokenEndpoint, clientId, clientSecret, scope, extensions, urlEncode, allowHttp } =
     credentials as Partial<EndpointCredentials>;
   if (typeof tokenEndpoint !== 'string' || typeof clientId !== 'string' || typeof clientSecret !== 'string') {
     throw invalidOption('sasl requires either a token function, or tokenEndpoint, clientId and clientSecret');
@@ -77,11 +79,11 @@ export function tokenSource(
   const url = parseUrl(tokenEndpoint);
   if (url === undefined || !/^https?:$/.test(url.protocol))
     throw invalidOption('sasl.tokenEndpoint must be an http or https URL');
-  if (protectsSecrets) checkTokenEndpointIsSafe(url);
   checkOptions(
-    { 'sasl.extensions': extensions, 'sasl.urlEncode': urlEncode },
-    { 'sasl.extensions': optional(mapOf(text)), 'sasl.urlEncode': optional(flag) },
+    { 'sasl.extensions': extensions, 'sasl.urlEncode': urlEncode, 'sasl.allowHttp': allowHttp },
+    { 'sasl.extensions': optional(mapOf(text)), 'sasl.urlEncode': optional(flag), 'sasl.allowHttp': optional(flag) },
   );
+  if (protectsSecrets && !allowHttp) checkTokenEndpointIsSafe(url);
   const options = { url, clientId, proof: { secret: clientSecret }, scope, encodesCredentials: urlEncode };
   const endpoint = new TokenEndpoint(options, { clock: systemClock, send: sendHttpRequest });
   return async () => ({ value: await endpoint.token(), extensions: extensions ?? {} });

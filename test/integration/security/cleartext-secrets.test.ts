@@ -147,14 +147,18 @@ it('restricts the producer-only client too, but not the CLI', async (context) =>
   assert.match(await new SluiceCommand({ brokers }).output(['topics', 'list'], { environment }), /orders/);
 });
 
-it('rejects a remote http token endpoint without tls: false, even if the brokers use TLS', async () => {
-  const create = (tokenEndpoint: string, tls?: ClientOptions['tls']) =>
+it('rejects a remote http token endpoint without allowHttp or tls: false, even if the brokers use TLS', async () => {
+  const create = (tokenEndpoint: string, tls?: ClientOptions['tls'], allowHttp?: boolean) =>
     new Client({
       brokers: nodes.address(1),
       tls,
-      sasl: { mechanism: 'OAUTHBEARER', tokenEndpoint, clientId: 'billing', clientSecret: 'secret' },
+      sasl: { mechanism: 'OAUTHBEARER', tokenEndpoint, clientId: 'billing', clientSecret: 'secret', allowHttp },
     });
-  for (const tls of [undefined, {}]) assert.throws(() => create(`http://${REMOTE}/token`, tls), REFUSAL);
+  for (const tls of [undefined, {}]) {
+    assert.throws(() => create(`http://${REMOTE}/token`, tls), { ...REFUSAL, remedy: /sasl\.allowHttp/ });
+    assert.throws(() => create(`http://${REMOTE}/token`, tls, 'false' as never), /sasl\.allowHttp/);
+    await create(`http://${REMOTE}/token`, tls, true).close();
+  }
   await create(`http://${REMOTE}/token`, false).close();
   for (const url of [`https://${REMOTE}`, 'http://localhost:1', 'http://[::1]:1']) await create(url).close();
 });
