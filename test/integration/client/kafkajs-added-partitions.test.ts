@@ -11,7 +11,7 @@ const admin = cluster.client().admin();
 const PARTITIONS = [0, 1, 2, 3];
 
 /** A topic with one old record in each partition, and a group of the same name that has read those of `committed`. */
-async function setUp(context: TestContext, topic: string, committed: number[]) {
+async function setUp(context: TestContext, topic: string, committed: number[], committedLeaderEpoch = 0) {
   const write = (age: string) =>
     cluster.produce(
       topic,
@@ -19,7 +19,8 @@ async function setUp(context: TestContext, topic: string, committed: number[]) {
     );
   await admin.createTopic({ name: topic, partitions: PARTITIONS.length });
   await write('old');
-  for (const partition of committed) await admin.commitGroupOffsets(topic, [{ topic, partition, offset: 1n }]);
+  for (const partition of committed)
+    await admin.commitGroupOffsets(topic, [{ topic, partition, offset: 1n, committedLeaderEpoch }]);
   const seen: string[] = [];
   const until = async (isMet) => {
     while (!(await isMet())) await sleep(20, undefined, { signal: context.signal });
@@ -63,6 +64,33 @@ for (const [name, committed, options] of [
     assert.deepEqual(await replayed(), []);
   });
 }
+
+test('a group whose offsets have no leader epoch, like those of KafkaJS, replays nothing', async (context) => {
+  const { start, replayed } = await setUp(context, 'migrated', [0], -1);
+  await start('a');
+  assert.deepEqual(await replayed(), []);
+});
+
+test('setOffsets for the first partition does not replay the others', async (context) => {
+  const { start, replayed } = await setUp(context, 'set', []);
+  const kafkaAdmin = new Kafka({ brokers: [cluster.bootstrapServers], logLevel: 0 }).admin();
+  context.after(() => kafkaAdmin.disconnect());
+  await kafkaAdmin.setOffsets({ groupId: 'set', topic: 'set', partitions: [{ partition: 0, offset: '0' }] });
+  await start('a');
+  assert.deepEqual(await replayed(), ['old 0']);
+});
+
+test('the start offsets of an empty topic are enough to recognize added partitions', async (context) => {
+  const topic = 'quiet';
+  await admin.createTopic({ name: topic, partitions: 2 });
+  const consumer = new Kafka({ brokers: [cluster.bootstrapServers], logLevel: 0 }).consumer({ groupId: topic });
+  context.after(() => consumer.disconnect());
+  await consumer.subscribe({ topic });
+  await consumer.run({ eachMessage: async () => undefined });
+  await consumer.disconnect();
+  const epochs = (await admin.groupOffsets(topic)).map(({ leaderEpoch }) => leaderEpoch);
+  assert.deepEqual(epochs, [0, 0]);
+});
 
 test('a new group replays nothing if a member looks up its offsets after another has committed', async (context) => {
   const { start, until, offsets, replayed } = await setUp(context, 'staggered', []);

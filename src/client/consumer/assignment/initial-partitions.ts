@@ -80,6 +80,9 @@ export class InitialPartitions {
   /**
    * Counts partitions as newer if they were added while the group was down, which shows in offsets for exactly the partitions before
    * them. Call after `load` and before joining: afterwards, a new group looks the same while its members commit their start offsets.
+   *
+   * KafkaJS commits only partitions that have had a message, and `setOffsets` only the given ones, so their offsets prove nothing.
+   * Neither includes a leader epoch: KafkaJS 2.2.4 stops at OffsetCommit v5, and the field came with v6.
    */
   async detectAddedPartitions(link: CoordinatorLink, topics: readonly string[], signal: AbortSignal): Promise<void> {
     const partitions = topics.flatMap((topic) => {
@@ -93,7 +96,8 @@ export class InitialPartitions {
     );
     const committed = found.filter(({ offset }) => offset >= 0);
     for (const [topic, offsets] of Map.groupBy(committed, (each) => each.topic)) {
-      if (offsets.every(({ partition }) => partition < offsets.length))
+      const hasEpoch = offsets.some(({ leaderEpoch }) => leaderEpoch >= 0);
+      if (hasEpoch && offsets.every(({ partition }) => partition < offsets.length))
         this.#topics.set(topic, { id: this.#topics.get(topic)!.id, partitions: offsets.length });
     }
   }
