@@ -70,6 +70,7 @@ export class LockedPartition implements SharedPartition, LockOwner {
   isOnSluice = false;
   /** Whether the leader persists this member's locks. */
   isQueue = false;
+  rejectsRenewals = false;
   maxAttempts = 0;
   /**
    * Whether the locks have moved to another broker. This object then only removes the partition from the old session.
@@ -253,6 +254,7 @@ export class LockedPartition implements SharedPartition, LockOwner {
       this.#repeated.push(acknowledgements);
       return true;
     } else if (acknowledgements[0]?.type === AcknowledgeType.RENEW && RENEWALS_DISABLED.test(message ?? '')) {
+      this.rejectsRenewals = true;
       // The locks remain valid until they expire.
       for (const { done } of acknowledgements) done?.(error);
     } else if (RECORD_ERRORS.has(code) && acknowledgements.length > 1) {

@@ -9,6 +9,8 @@ import { AcknowledgeType, type Failure, type OnAcknowledged, UNATTEMPTED, UNSTAR
 export interface LockOwner extends TopicPartition {
   readonly isOnSluice: boolean;
   readonly isQueue: boolean;
+  /** Whether the broker has said that the group does not allow renewals. */
+  readonly rejectsRenewals: boolean;
   /** The group's attempt limit, or 0 if the leader does not report it. */
   readonly maxAttempts: number;
   readonly locks: Map<Offset, RecordLock>;

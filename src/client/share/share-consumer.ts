@@ -28,6 +28,7 @@ import { between, DEFAULT_MAX_BYTES, DEFAULT_MAX_WAIT_MS, MAX_RECORDS, MAX_WAIT_
 import type { RecordLock } from './record-lock.ts';
 import { type FetcherSettings, ShareFetcher } from './share-fetcher.ts';
 import { ShareRecord } from './share-record.ts';
+import { WaitingRecords } from './waiting-records.ts';
 
 export interface ShareConsumerOptions<K = Buffer, V = Buffer> {
   /** A group starts at the earliest offset, unless it has a position or its own `share.auto.offset.reset`. */
@@ -40,7 +41,10 @@ export interface ShareConsumerOptions<K = Buffer, V = Buffer> {
   readonly maxRecords?: number;
   /** With `'batch_optimized'`, brokers round `maxRecords` up to the end of a batch. Default `'record_limit'`. */
   readonly acquireMode?: 'record_limit' | 'batch_optimized';
-  /** Renews the lock of every record until it is acknowledged. Default false. */
+  /**
+   * Renews the lock of every record until it is acknowledged. Default false: only records that wait for their turn are renewed,
+   * and only while the application makes progress.
+   */
   readonly renewLocks?: boolean;
   /** How long a fetch waits for records, which is also how long `close` may wait for the last fetch. Default 500. */
   readonly maxWaitMs?: number;
@@ -66,6 +70,9 @@ interface Buffered<K, V> {
   readonly record: ShareRecord<K, V>;
   readonly lock: RecordLock;
   readonly schemas: BatchSchemas<K, V> | undefined;
+  /** The records that the application has received together with this one, and its index in them. */
+  received: readonly Buffered<K, V>[] | undefined;
+  index: number;
 }
 
 const DEFAULT_MAX_RECORDS = 100;
@@ -81,7 +88,8 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
   /** Calls that wait for records. */
   readonly #waiting = new Set<() => void>();
   readonly #schemas: SchemaReads<K, V> | undefined;
-  #buffered: Buffered<K, V>[] = [];
+  readonly #buffered: Buffered<K, V>[] = [];
+  readonly #waitingRecords: WaitingRecords;
   #fetcher: ShareFetcher | undefined;
   #tracing: ConsumerTracing | undefined;
   #failure: SluiceError | undefined;
@@ -105,6 +113,7 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
     if (groupId === undefined || !topics?.length) throw invalidOption('a share consumer needs groupId and topics');
     this.#cluster = cluster;
     this.#budget = new EventLoopBudget(cluster.dependencies.clock, () => this.#fetcher?.catchUp());
+    this.#waitingRecords = new WaitingRecords(cluster.dependencies.clock, this.#buffered);
     this.#maxRecords = options.maxRecords ?? DEFAULT_MAX_RECORDS;
     this.#limitsRecords = options.acquireMode !== 'batch_optimized';
     const renewsLocks = options.renewLocks ?? false;
@@ -142,10 +151,22 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
       else if (this.#buffered.length === 0 || schemas?.isLoading) await this.#wait(signal);
       else if (this.#budget.isSpent()) await this.#budget.yield();
       else {
+        this.#waitingRecords.onProgress();
         const held = this.#buffered.splice(0, this.#readyCount(limit)).filter(({ lock }) => lock.isHeld);
-        if (held.length > 0) return held.map(({ record }) => record);
+        if (held.length > 0) return this.#handOver(held);
       }
     }
+  }
+
+  #handOver(received: readonly Buffered<K, V>[]): ShareRecord<K, V>[] {
+    this.#waitingRecords.onTaken(received.length);
+    return received.map((each, index) => {
+      if (received.length > 1) {
+        each.received = received;
+        each.index = index;
+      }
+      return each.record;
+    });
   }
 
   /** The number of buffered records before the first one whose schema is unavailable. */
@@ -161,6 +182,7 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
   }
 
   #wait(signal: AbortSignal | undefined): Promise<void> {
+    if (this.#buffered.length === 0) this.#waitingRecords.onDrained();
     this.#fetcher ??= this.#startFetcher();
     this.#fetcher.wakeUp();
     return new Promise((resolve) => {
@@ -182,14 +204,15 @@ export class SharingConsumer<K, V> implements ShareConsumer<K, V> {
     const isHeldUp = (): boolean => this.#buffered[0]?.schemas?.isLoading === true;
     return new ShareFetcher(this.#cluster, this.#settings, {
       isHeldUp,
-      wanted: () => (this.#waiting.size > 0 && !isHeldUp() ? this.#maxRecords : 0),
+      wanted: () =>
+        this.#waiting.size > 0 && !isHeldUp() ? Math.min(this.#maxRecords, this.#waitingRecords.fetchLimit) : 0,
       onRecord: (batch, cursor, lock) => {
         const schemas = this.#schemas?.of(batch);
-        this.#buffered.push({
-          record: new ShareRecord(batch, cursor, schemas ?? this.#deserializers, lock),
-          lock,
-          schemas,
-        });
+        const onProgress = (): void => this.#waitingRecords.onProgress(buffered.received, buffered.index + 1);
+        const record = new ShareRecord(batch, cursor, schemas ?? this.#deserializers, lock, onProgress);
+        const buffered: Buffered<K, V> = { record, lock, schemas, received: undefined, index: 0 };
+        this.#buffered.push(buffered);
+        this.#waitingRecords.onAcquired(lock);
       },
       onRecordsEnd: () => this.#wakeAll(),
       onFailure: (error) => this.#fail(error),

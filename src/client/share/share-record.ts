@@ -41,11 +41,19 @@ export class ShareRecord<K, V> extends ReceivedRecord<K, V> {
   /** The delivery count, starting at 1. */
   readonly deliveryCount: number;
   readonly #lock: RecordLock;
+  readonly #onProgress: () => void;
 
-  constructor(batch: FetchedBatch, cursor: RecordCursor, deserializers: Deserializers<K, V>, lock: RecordLock) {
+  constructor(
+    batch: FetchedBatch,
+    cursor: RecordCursor,
+    deserializers: Deserializers<K, V>,
+    lock: RecordLock,
+    onProgress: () => void,
+  ) {
     super(batch, cursor, deserializers);
     this.deliveryCount = lock.deliveryCount;
     this.#lock = lock;
+    this.#onProgress = onProgress;
   }
 
   /** Aborted when the lock is lost, with a LOCK_LOST SluiceError as the reason. */
@@ -55,27 +63,28 @@ export class ShareRecord<K, V> extends ReceivedRecord<K, V> {
 
   /** Acknowledges the record as successfully processed. */
   accept(): Promise<boolean> {
-    return confirmed((done) => this.#lock.accept(done));
+    return this.#send((done) => this.#lock.accept(done));
   }
 
   /** Releases the record for redelivery, unless it has reached the delivery limit. Can throw NEEDS_SLUICE. */
   release(options?: ReleaseOptions): Promise<boolean> {
     const pauseMs = checkedPause(this.#lock, options);
-    return confirmed((done) => this.#lock.release(pauseMs, options?.reason ?? undefined, done));
+    return this.#send((done) => this.#lock.release(pauseMs, options?.reason ?? undefined, done));
   }
 
   /** Rejects the record permanently. It is dead-lettered if the group has a dead-letter topic. */
   reject(options?: RejectOptions): Promise<boolean> {
     const reason = checked('options', options, releaseOptions)?.reason ?? undefined;
-    return confirmed((done) => this.#lock.reject(reason, done));
+    return this.#send((done) => this.#lock.reject(reason, done));
   }
 
   /** Renews the lock, restarting its timeout. */
   renew(): Promise<boolean> {
-    return confirmed((done) => this.#lock.renew(done));
+    return this.#send((done) => this.#lock.renew(done));
   }
-}
 
-function confirmed(acknowledge: (done: OnAcknowledged) => void): Promise<boolean> {
-  return new Promise((resolve) => acknowledge((error) => resolve(error === undefined)));
+  #send(acknowledge: (done: OnAcknowledged) => void): Promise<boolean> {
+    this.#onProgress();
+    return new Promise((resolve) => acknowledge((error) => resolve(error === undefined)));
+  }
 }
