@@ -9,32 +9,56 @@ export interface OutputSource {
   isPending(): boolean;
   /** Resolves when the records accepted so far have settled. With `flush`, they do not linger. Never rejects. */
   whenSettled(options: { readonly flush: boolean }): Promise<void>;
+  /** Completes "a producer" with the outage that holds up its records. Undefined if there is none, even if records linger. */
+  describeOutage(nowMs: number): string | undefined;
 }
 
 /** A consumer whose offsets must not pass a failed `write` that nobody else would notice. */
+export interface OutputConsumer {
+  /** Undefined unless a record is in progress. A list of one, so that a `write` usually allocates nothing. */
+  dependentsOfWrite(): readonly [OutputDependent] | undefined;
+}
+
+/** The work of a consumer that a written record may be the output of. */
 export interface OutputDependent {
-  hasRecordInProgress(): boolean;
   onWriteFailed(error: SluiceError): void;
 }
 
 export class PendingOutput {
   readonly sources = new Set<OutputSource>();
-  /** Each consumer as a list of one, so that a `write` usually allocates nothing. */
-  #consumers: readonly (readonly [OutputDependent])[] = [];
+  #consumers: readonly OutputConsumer[] = [];
+  readonly #writeFailures = new WeakSet<SluiceError>();
 
-  addConsumer(consumer: OutputDependent): void {
-    this.#consumers = [...this.#consumers, [consumer]];
+  addConsumer(consumer: OutputConsumer): void {
+    this.#consumers = [...this.#consumers, consumer];
   }
 
-  removeConsumer(consumer: OutputDependent): void {
-    this.#consumers = this.#consumers.filter(([each]) => each !== consumer);
+  removeConsumer(consumer: OutputConsumer): void {
+    this.#consumers = this.#consumers.filter((each) => each !== consumer);
   }
 
-  /** The consumers for which a record that is written now may be output. */
+  /** The work for which a record that is written now may be output. */
   dependents(): readonly OutputDependent[] | undefined {
     let found: readonly OutputDependent[] | undefined;
-    for (const one of this.#consumers) if (one[0].hasRecordInProgress()) found = found?.concat(one) ?? one;
+    for (const consumer of this.#consumers) {
+      const one = consumer.dependentsOfWrite();
+      if (one !== undefined) found = found?.concat(one) ?? one;
+    }
     return found;
+  }
+
+  onWriteFailed(error: SluiceError, dependents: Iterable<OutputDependent>): void {
+    this.#writeFailures.add(error);
+    for (const each of dependents) each.onWriteFailed(error);
+  }
+
+  /** Whether a `write` without a callback has failed with this very error. */
+  isWriteFailure(error: unknown): boolean {
+    return this.#writeFailures.has(error as SluiceError);
+  }
+
+  describeOutage(nowMs: number): string | undefined {
+    return [...this.sources].map((source) => source.describeOutage(nowMs)).find(Boolean);
   }
 
   get isPending(): boolean {

@@ -26,13 +26,13 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { CommittedOffset, OffsetToCommit } from '../cluster/committed-offsets.ts';
 import { CoordinatorLink } from '../cluster/coordinator-link.ts';
 import { listOffsetsAt } from '../cluster/list-offsets.ts';
-import type { OutputDependent } from '../cluster/pending-output.ts';
 import type { ConsumedOffsets, TransactionalConsumer } from '../cluster/transactional-consumer.ts';
 import type { AssignedPartition } from './assignment/assigned-partition.ts';
 import { AssignedPartitions } from './assignment/assigned-partitions.ts';
 import { AssignmentManager, callbackFailed } from './assignment/assignment-manager.ts';
 import { InitialPartitions } from './assignment/initial-partitions.ts';
 import { StandaloneAssignment } from './assignment/standalone-assignment.ts';
+import { FailedWrites } from './commits/failed-writes.ts';
 import { GroupStart } from './commits/group-start.ts';
 import { OffsetManager } from './commits/offset-manager.ts';
 import type { ConsumerCounters } from './consumer-counters.ts';
@@ -82,6 +82,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   readonly budget: EventLoopBudget;
   readonly interruptedRetries: InterruptedRetries = new InterruptedRetries();
   readonly handlerInput: HandlerInput;
+  readonly failedWrites: FailedWrites;
   readonly #cluster: Cluster;
   readonly #sizer: BatchSizer;
   readonly #options: ResolvedConsumerOptions;
@@ -131,7 +132,11 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     const topicsFromBeginning = { has: () => this.#standalone !== undefined && options.offsetReset === undefined };
     this.#options = resolveConsumerOptions({ topicsFromBeginning, ...options }, this.#connectionName, cluster.log);
     const { group, fetch, until, createTopics, onCaughtUp } = this.#options;
-    this.#assigned = new AssignedPartitions({ hasEnds: until === 'end' || onCaughtUp !== undefined });
+    this.#assigned = new AssignedPartitions({
+      hasEnds: until === 'end' || onCaughtUp !== undefined,
+      // A read that only pages through a topic has no stored position that a reset would repair.
+      checksStart: until !== 'end' || group !== undefined || options.offsetReset !== undefined,
+    });
     this.#link = group === undefined ? undefined : new CoordinatorLink(cluster, group.groupId, this.#connectionName);
     this.#fetcher = new Fetcher(cluster, fetch, []);
     this.#fetcher.onReset = this.#options.onReset;
@@ -150,7 +155,14 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     );
     const mustExist = until === 'end';
     this.#initial = new InitialPartitions(cluster, { groupId: group?.groupId, createTopics, mustExist });
-    this.#offsetManager = new OffsetManager(cluster, this.#options, this.#link, this.#assigned, this.#initial);
+    const stop = (error: SluiceError): void => this.#fail(error);
+    this.failedWrites = new FailedWrites({ output: cluster.output, delivery: this.#delivery, stop });
+    this.#offsetManager = new OffsetManager(cluster, this.#options, {
+      link: this.#link,
+      assigned: this.#assigned,
+      initial: this.#initial,
+      failedWrites: this.failedWrites,
+    });
     this.#assignmentManager = new AssignmentManager(cluster, this.#options, {
       assigned: this.#assigned,
       fetcher: this.#fetcher,
@@ -604,21 +616,13 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     this.#isStarted = true;
     this.#cluster.outages?.watch(this.#stalls);
     if (this.#options.autoCommit) {
-      this.#cluster.output.addConsumer(this.#outputDependent);
+      this.#cluster.output.addConsumer(this.failedWrites);
       this.#startBackgroundCommits();
     }
     if (this.#subscription === undefined) return;
     if (this.#link === undefined) this.#readAlone(this.#subscription);
     else this.#joinGroup(this.#subscription);
   }
-
-  readonly #outputDependent: OutputDependent = {
-    hasRecordInProgress: () => this.#delivery.hasRecordInProgress(),
-    onWriteFailed: (error) => {
-      this.#offsetManager.onOutputFailed(error);
-      this.#fail(error);
-    },
-  };
 
   #readAlone(subscription: Subscription): void {
     const standalone = new StandaloneAssignment(this.#cluster, {
@@ -808,6 +812,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
    * is processing. Rejects with the error that the broker returned.
    */
   async commit(offsets?: readonly OffsetToCommit[]): Promise<void> {
+    if (this.failedWrites.failure !== undefined) throw this.failedWrites.failure;
     this.#warnOfLateCommit(offsets);
     if (offsets === undefined && this.commitsManually && this.handled.requestCommitOfCaller())
       this.#startBackgroundCommits();
@@ -990,7 +995,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
   async #close({ leave = this.#options.group?.instanceId === null, timeoutMs }: CloseOptions): Promise<void> {
     await this.finishWork(timeoutMs);
     this.giveUpWork();
-    this.#cluster.output.removeConsumer(this.#outputDependent);
+    this.#cluster.output.removeConsumer(this.failedWrites);
     if (this.#isSuspended) await this.#assignmentManager.lose(this.assignment);
     await this.#assignmentManager.revoke(this.assignment);
     await this.#offsetManager.stop();

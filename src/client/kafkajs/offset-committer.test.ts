@@ -33,7 +33,10 @@ function setUp(config: ConsumerRunConfig = {}, consumer = {}) {
     onFailure: (error) => failures.push(error),
   });
   const assign = ({ topic = 'orders', isLost = false, hasOpenRecords = false } = {}): AssignedPartition => {
-    const assigned = new AssignedPartition({ topic, partition: all.length }, { end: Infinity, paused: false });
+    const assigned = new AssignedPartition(
+      { topic, partition: all.length },
+      { end: Infinity, paused: false, checksStart: true },
+    );
     assigned.startAt(readPosition(assigned, 10));
     if (hasOpenRecords) assigned.progress.markDelivered(11);
     if (isLost) assigned.giveUp('lost', 0);

@@ -66,9 +66,8 @@ export class PendingBatch {
   outcome: BatchOutcome | undefined;
   /** Number of records without a callback. `flush` reports their failure. */
   unreported = 0;
-  /** The `dependents` of those records. */
-  dependents: Set<OutputDependent> | undefined;
-  #lastDependents: readonly OutputDependent[] | undefined;
+  /** The `dependents` of those records, by index. */
+  #dependents: (readonly OutputDependent[] | undefined)[] | undefined;
   /** The unit of the last record. */
   lastUnit: RecordUnit | undefined;
   /** The units by the index of their first record. Created for the first one. */
@@ -136,12 +135,15 @@ export class PendingBatch {
   }
 
   /** Counts a record without a callback. */
-  addUnreported(dependents: readonly OutputDependent[] | undefined): void {
+  addUnreported(index: number, dependents: readonly OutputDependent[] | undefined): void {
     this.unreported++;
-    if (dependents === undefined || dependents === this.#lastDependents) return;
-    this.#lastDependents = dependents;
-    this.dependents ??= new Set();
-    for (const each of dependents) this.dependents.add(each);
+    if (dependents === undefined) return;
+    this.#dependents ??= [];
+    this.#dependents[index] = dependents;
+  }
+
+  dependents(): Set<OutputDependent> {
+    return new Set(this.#dependents?.flatMap((each) => each ?? []));
   }
 
   /** Calls the listener when the batch is settled. It must not throw. */
@@ -177,6 +179,7 @@ export class PendingBatch {
     }
     this.#writer = kept;
     this.#listeners = listeners;
+    this.#dependents &&= Array.from(this.#dependents).filter((_, index) => !withdrawn.has(index));
     this.#recordCount = kept.count;
     this.#withdrawn = undefined;
   }
@@ -282,7 +285,6 @@ export class PendingBatch {
     // If an earlier attempt was written, the broker recognizes the sequence numbers of the parts.
     part.uncertain = this.uncertain;
     part.everUncertain = this.everUncertain;
-    part.dependents = this.dependents;
     part.#hasDividedUnit = this.#hasDividedUnit;
     return part;
   }
@@ -301,7 +303,7 @@ export class PendingBatch {
       const partIndex = part.append(cursor.exactTimestamp, key, value, headers);
       if (units[index] !== part.lastUnit) part.beginUnit(units[index], partIndex);
       const listener = this.#listeners?.[index];
-      if (listener === undefined) part.unreported++;
+      if (listener === undefined) part.addUnreported(partIndex, this.#dependents?.[index]);
       else part.onSettled(partIndex, listener);
     }
     for (const part of parts) {

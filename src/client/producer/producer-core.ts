@@ -11,7 +11,7 @@ import { onAbort } from '../../common/base/scheduling/waiting.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../common/base/units.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { shown } from '../base/arguments.ts';
-import { Contact } from '../base/contact.ts';
+import { Contact, type Stall } from '../base/contact.ts';
 import { aborted, asSluiceError, clientClosed, mayRetry, permanentBrokerError } from '../base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicInfo } from '../cluster/metadata-cache.ts';
@@ -148,6 +148,7 @@ export class ProducerCore implements AsyncDisposable {
   /** The first failure of a record without a callback since the last `flush`, and since the last `takeWriteFailure`. */
   #failureForFlush: SluiceError | undefined;
   #failureForWrite: SluiceError | undefined;
+  readonly #waitingFlushes = new Set<{ failure: SluiceError | undefined }>();
   /** Why the metadata of a topic is still missing. */
   #metadataFailure: SluiceError | undefined;
   /** Fires when `close` stops waiting, with the error of records that wait for metadata as its reason. */
@@ -198,9 +199,16 @@ export class ProducerCore implements AsyncDisposable {
     return this.#metadataFailure ?? this.#sender.currentFailure;
   }
 
-  /** Keeps the error of a record that was written without a callback, for the next `flush` and `takeWriteFailure`. */
+  /** A topic whose records have made no progress for longer than the grace period. */
+  findStall(nowMs: number): Stall | undefined {
+    const lookups = [...this.#topics].map(([topic, { contact }]) => contact.stall(nowMs, `send to topic ${topic}`));
+    return [...lookups, ...this.#sender.stalls(nowMs)].find(Boolean);
+  }
+
+  /** Keeps the error of a record that was written without a callback, for `flush` and `takeWriteFailure`. */
   reportWriteFailure(error: SluiceError, dependents: Iterable<OutputDependent> = []): void {
-    for (const each of dependents) each.onWriteFailed(error);
+    this.#cluster.output.onWriteFailed(error, dependents);
+    for (const flush of this.#waitingFlushes) flush.failure ??= error;
     this.#failureForFlush ??= error;
     this.#failureForWrite ??= error;
   }
@@ -325,14 +333,25 @@ export class ProducerCore implements AsyncDisposable {
   /**
    * Sends all records so far without lingering, including those that wait for space in the buffer, and resolves when
    * each is acknowledged or has failed. Rejects with the first failure, since the last flush, of a record that was
-   * written without a callback.
+   * written without a callback. Nothing says whose record that was, so every flush that is waiting rejects. `deferred`
+   * resolves when the caller has passed on the records that it holds back.
    */
-  async flush(): Promise<void> {
-    await this.sendBuffered();
-    const failure = this.#failureForFlush;
-    this.#failureForFlush = undefined;
-    this.#failureForWrite = undefined;
-    if (failure !== undefined) throw failure;
+  async flush(deferred?: Promise<void>): Promise<void> {
+    const flush = { failure: this.#failureForFlush };
+    this.#waitingFlushes.add(flush);
+    try {
+      if (deferred !== undefined) await deferred;
+      await this.sendBuffered();
+    } finally {
+      this.#waitingFlushes.delete(flush);
+    }
+    if (flush.failure === undefined) return;
+    // If another flush has reported this failure, a newer one is left for the next flush.
+    if (flush.failure === this.#failureForFlush) {
+      this.#failureForFlush = undefined;
+      this.#failureForWrite = undefined;
+    }
+    throw flush.failure;
   }
 
   /** Like `flush`, but leaves a failure for the application to find. */
@@ -441,7 +460,7 @@ export class ProducerCore implements AsyncDisposable {
     );
     batch.reservedBytes += bytes;
     if (record.unit !== batch.lastUnit) batch.beginUnit(record.unit, recordIndex);
-    if (callback === undefined) batch.addUnreported(record.dependents);
+    if (callback === undefined) batch.addUnreported(recordIndex, record.dependents);
     else
       batch.onSettled(recordIndex, (outcome, index) =>
         settle(callback, outcome, { topic: record.topic, partition, index, timestamp }),
@@ -583,7 +602,7 @@ export class ProducerCore implements AsyncDisposable {
     } else {
       this.#failedRecords += batch.count;
       this.#transactions?.onFailure(outcome.error);
-      if (batch.unreported > 0) this.reportWriteFailure(outcome.error, batch.dependents);
+      if (batch.unreported > 0) this.reportWriteFailure(outcome.error, batch.dependents());
     }
     this.#buffer.release(batch.reservedBytes);
   }

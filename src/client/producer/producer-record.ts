@@ -21,7 +21,7 @@ export interface ProducerRecord {
   readonly timestamp?: Int64;
   /** Default: the broker accepts or rejects this record independently of others. */
   readonly unit?: RecordUnit;
-  /** For a `write` without a callback: the consumers that must stop if it fails. */
+  /** For a `write` without a callback: who must learn of its failure. */
   readonly dependents?: readonly OutputDependent[];
 }
 

@@ -238,6 +238,25 @@ test('flush rejects once, with the first failure that no callback has received',
   assert.equal(await flush(), 'UNSENDABLE_RECORD');
 });
 
+test('every flush that was waiting when a record failed rejects, and a later one does not', async () => {
+  const sim = new SimulatedProducer();
+  const schema = Promise.withResolvers<void>();
+  sim.replies.push(ErrorCode.INVALID_TIMESTAMP);
+  sim.producer.write(RECORD);
+  const flushes = [undefined, undefined, schema.promise].map((deferred) => watch(sim.producer.flush(deferred)));
+  await sim.pass(0);
+  flushes.push(watch(sim.producer.flush()));
+  await sim.pass(0);
+  // The flush that is still waiting must not swallow this failure.
+  sim.producer.reportWriteFailure(new SluiceError('UNEXPECTED', 'newer'));
+  schema.resolve();
+  await sim.pass(0);
+  flushes.push(watch(sim.producer.flush()));
+  await sim.pass(0);
+  const statuses = flushes.map(({ status }) => status);
+  assert.deepEqual(statuses, [...Array(3).fill('INVALID_TIMESTAMP'), 'resolved', 'UNEXPECTED']);
+});
+
 test('disposing of a producer sends its records, rejects further ones, and leaves no timer', async () => {
   const sim = new SimulatedProducer({ lingerMs: 100 });
   await sim.sendNow('a');

@@ -150,7 +150,7 @@ export class Sender {
 
   /** Must be called when the queue has a new batch. */
   enqueue(queue: PartitionQueue): void {
-    if (this.#active.size === 0) this.#cluster.outages?.watch(this.#stalls);
+    if (this.#active.size === 0) this.#cluster.outages?.watch(this.stalls);
     this.#active.add(queue);
     const openedAtMs = queue.waiting[0]?.openedAtMs ?? Infinity;
     this.#expiryMs = Math.min(this.#expiryMs, openedAtMs + this.#options.deliveryTimeoutMs);
@@ -158,8 +158,8 @@ export class Sender {
   }
 
   /** A partition has stalled if none of its batches is acknowledged. A backlog that is draining is no stall. */
-  readonly #stalls: StallSource = (nowMs) => {
-    if (this.#active.size === 0) this.#cluster.outages?.unwatch(this.#stalls);
+  readonly stalls: StallSource = (nowMs) => {
+    if (this.#active.size === 0) this.#cluster.outages?.unwatch(this.stalls);
     return [...this.#active].map(({ topic, contact, oldest, lastFailure }) => {
       if (oldest !== undefined && oldest.openedAtMs + this.#options.lingerMs <= nowMs) contact.onAttempt(nowMs);
       contact.onDelay(lastFailure ?? this.epoch.failure);

@@ -49,6 +49,18 @@ for (const source of ['committed', 'sought']) {
   });
 }
 
+for (const [offsetReset, values] of [
+  [undefined, ''],
+  ['earliest', 'abcde'],
+]) {
+  test(`without a group, a seek beyond the log reads "${values}" with offsetReset ${offsetReset}`, async (context) => {
+    const { consumer, read, warnings } = setUp(context, { groupId: undefined, topics: undefined, offsetReset });
+    consumer.assign([PARTITION]);
+    consumer.seek(PARTITION, 8n);
+    assert.deepEqual([await read(), warnings.length > 0], [values, values !== '']);
+  });
+}
+
 test('only a successful fetch confirms an offset past the end', async (context) => {
   const { world, read } = setUp(context, { committed: 8, offsetReset: 'none' });
   const errors = [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.OFFSET_NOT_AVAILABLE];

@@ -10,16 +10,18 @@ import type { ConsumerOptions } from '../consumer/consumer-options.ts';
 import type { ProducerOptions } from '../producer/options.ts';
 import { watch } from '../producer/simulated-producer.test-support.ts';
 import { Producer } from './producer.ts';
-import { SimulatedConsumers, TOPIC } from './simulated-consumers.test-support.ts';
+import { FOREVER, SimulatedConsumers, TOPIC } from './simulated-consumers.test-support.ts';
 
 const { NONE, NOT_ENOUGH_REPLICAS, INVALID_RECORD } = ErrorCode;
 const OUTPUT = { topic: 'invoices', value: 'invoice' };
 const INPUT = { topic: TOPIC, partition: 0 };
 
 /** The topics `invoices` and `audit` respond with their `codes`, and `invoices` begins with too few replicas. */
-function setUp(options: ConsumerOptions = {}, producerOptions: ProducerOptions = {}) {
+function setUp(options: ConsumerOptions = {}, producerOptions: ProducerOptions = {}, partitions = 1) {
   const warnings: string[] = [];
-  const world = new SimulatedConsumers(1, { warn: (line) => warnings.push(line) });
+  const infos: string[] = [];
+  const logger = { warn: (line: string) => warnings.push(line), info: (line: string) => infos.push(line) };
+  const world = new SimulatedConsumers(partitions, logger);
   const { brokers, cluster } = world;
   cluster.logOutages(true);
   const codes: Record<string, number> = { invoices: NOT_ENOUGH_REPLICAS, audit: NONE };
@@ -40,7 +42,7 @@ function setUp(options: ConsumerOptions = {}, producerOptions: ProducerOptions =
     return brokers.pass(12_000);
   };
   const commits = () => brokers.of(offsetCommit).map(({ body }) => body.topics[0]!.partitions[0]!.committedOffset);
-  return { world, codes, warnings, producer, consumer, receive, commits };
+  return { world, codes, warnings, infos, producer, consumer, receive, commits };
 }
 
 const OUTPUTS: Record<string, (producer: Producer<string, string>) => void> = {
@@ -179,4 +181,97 @@ test('a failure does not stop the consumer if it has a callback, or if no record
   producer.write(OUTPUT);
   await receive('b');
   assert.deepEqual([loop.status, world.committed()], ['pending', 2]);
+});
+
+/** The handler of partition 0 writes a record that fails while the handler of partition 1 is running `other`. */
+async function failDuring(other: () => Promise<unknown>) {
+  const setting = setUp({}, {}, 2);
+  const { world, codes, producer, consumer } = setting;
+  let attempts = 0;
+  const handle = async ({ partition }) => {
+    if (partition === 1) return attempts === 0 && other();
+    await world.sleep(100);
+    codes['invoices'] = attempts++ === 0 ? INVALID_RECORD : NONE;
+    producer.write(OUTPUT);
+    return producer.flush();
+  };
+  for (const partition of [0, 1]) world.logs.append(TOPIC, partition, ['a']);
+  const loop = watch(consumer.run(handle, { concurrency: 2 }));
+  await setting.receive();
+  return { ...setting, loop };
+}
+
+test('no commit passes a failed write until every call that was running has failed with its error', async () => {
+  const other = Promise.withResolvers();
+  let failure: unknown;
+  const { world, loop, consumer, receive } = await failDuring(() => other.promise);
+  await consumer.commit().catch((error) => (failure = error));
+  assert.deepEqual([loop.status, world.committed(0)], ['pending', 0]);
+  await receive();
+  assert.match(consumer.health().reason, /waiting for the handlers that were running during a failed write/);
+  other.reject(new Error('cannot bill', { cause: failure }));
+  await receive();
+  assert.deepEqual([loop.status, world.committed(0), world.committed(1)], ['pending', 1, 1]);
+});
+
+for (const outcome of ['resolve', 'reject']) {
+  test(`a failed write ends the loop if another call that was running goes on to ${outcome} without its error`, async () => {
+    const other = Promise.withResolvers();
+    const { world, loop, consumer, receive } = await failDuring(() => other.promise);
+    other[outcome](new Error('unrelated'));
+    await receive();
+    await world.timeOf(consumer.close());
+    assert.deepEqual([loop.status, world.committed(0), world.committed(1)], ['INVALID_RECORD', 0, 0]);
+  });
+}
+
+test('close() commits nothing while a hung call may own a failed write', async () => {
+  const { world, consumer } = await failDuring(() => FOREVER);
+  await world.timeOf(consumer.close({ timeoutMs: 1000 }));
+  assert.equal(world.committed(0), 0);
+});
+
+test('a handler that swallows the error of flush ends the loop', async () => {
+  const { world, codes, producer, consumer, receive } = setUp();
+  codes['invoices'] = INVALID_RECORD;
+  const loop = watch(consumer.run(() => producer.write(OUTPUT) && producer.flush().catch(() => undefined)));
+  await receive('a');
+  assert.deepEqual([loop.status, world.committed()], ['INVALID_RECORD', 0]);
+});
+
+test("a later call that fails with the error does not excuse an earlier call's write", async () => {
+  const { world, codes, producer, consumer, receive } = setUp({}, { lingerMs: 1000 });
+  codes['invoices'] = INVALID_RECORD;
+  const loop = watch(consumer.run(({ value }) => (value === 'a' ? producer.write(OUTPUT) : producer.flush())));
+  await receive('a', 'b');
+  assert.deepEqual([loop.status, world.committed()], ['INVALID_RECORD', 0]);
+});
+
+for (const topic of ['invoices', 'typo']) {
+  test(`health() and a warning name the records for ${topic} that commits are waiting for`, async () => {
+    const { world, codes, warnings, infos, producer, consumer, receive } = setUp();
+    producer.write({ topic, value: 'unrelated' });
+    void consumer.run(() => undefined);
+    await receive('a');
+    await receive();
+    const cause = `unable to commit offsets of group g for .* s: automatic commits are waiting for .* send to topic ${topic}`;
+    const { state, reason } = consumer.health();
+    assert.equal(state, 'idle');
+    assert.match(reason, new RegExp(cause));
+    assert.equal(warnings.filter((line) => new RegExp(`${cause}.*a separate Client`).test(line)).length, 1);
+    codes['invoices'] = codes['typo'] = NONE;
+    world.brokers.topics.push({ ...world.brokers.topics[1]!, name: 'typo', topicId: 'typo'.padEnd(22, 'A') });
+    await receive();
+    assert.deepEqual([world.committed(), consumer.health().reason], [1, 'waiting for records']);
+    assert.match(infos.join('\n'), /can commit offsets of group g again/);
+  });
+}
+
+test('output that only lingers is no outage', async () => {
+  const { world, codes, warnings, producer, consumer, receive } = setUp({}, { lingerMs: 60_000 });
+  codes['invoices'] = NONE;
+  void consumer.run(() => void producer.write(OUTPUT));
+  await receive('a');
+  await receive();
+  assert.deepEqual([world.committed(), consumer.health().reason, warnings], [0, 'waiting for records', []]);
 });

@@ -20,6 +20,7 @@ import {
   optional,
   recordHeaders,
 } from '../base/arguments.ts';
+import { describeFailure } from '../base/describe-failure.ts';
 import { type Serializer, serialized, serializer } from '../base/serializers.ts';
 import { type Closable, HANDLER_TIMEOUT_MS, Shutdown } from '../base/shutdown.ts';
 import { knownOptions, rejectDryRun, rejectUnknownOptions } from '../base/unknown-options.ts';
@@ -145,6 +146,11 @@ export class Producer<K, V> implements AsyncDisposable {
       await this.#schemas?.waiting;
       await (flush ? this.#producer.sendBuffered() : this.#producer.whenSettled());
     },
+    describeOutage: (nowMs) => {
+      const stall = this.#producer.findStall(nowMs);
+      if (stall !== undefined) return `cannot ${stall.action}: ${describeFailure(stall.contact.cause)}`;
+      return this.#schemas?.waiting && 'is waiting for the schema registry';
+    },
   };
 
   constructor(
@@ -266,9 +272,9 @@ export class Producer<K, V> implements AsyncDisposable {
    * Buffers a record without creating a promise. Returns false when the buffer is full (backpressure):
    * `await drained()` before writing more. The result is passed to `callback`; without a callback, `flush` reports a
    * failure, and the next such `write` throws it once instead of buffering its record. The failure also stops any
-   * auto-committing consumer of this client that was processing a record during the call. Also throws
-   * SERIALIZATION_FAILED, RECORD_TOO_LARGE, BUFFER_FULL, PARTITIONER_FAILED or, if the
-   * partition does not exist, UNKNOWN_TOPIC_OR_PARTITION.
+   * auto-committing consumer of this client that was processing a record during the call, unless its handlers fail with
+   * that error. Also throws SERIALIZATION_FAILED, RECORD_TOO_LARGE, BUFFER_FULL, PARTITIONER_FAILED or,
+   * if the partition does not exist, UNKNOWN_TOPIC_OR_PARTITION.
    */
   write(record: OutgoingRecord<K, V>, callback?: DeliveryCallback): boolean {
     if (this.#isTransactional) throw outsideTransaction('write');
@@ -415,10 +421,10 @@ export class Producer<K, V> implements AsyncDisposable {
   /**
    * Sends all pending records without lingering, including those waiting for buffer space, and waits until each is
    * acknowledged or fails. If any record written without a callback has failed since the last flush, rejects with the
-   * first such error.
+   * first such error. Every `flush` that is waiting when a record fails rejects.
    */
   flush(): Promise<void> {
-    return this.#schemas?.waiting?.then(() => this.#producer.flush()) ?? this.#producer.flush();
+    return this.#producer.flush(this.#schemas?.waiting);
   }
 
   /** Metrics for records, bytes, batches, requests, retries, compression and request latency. */

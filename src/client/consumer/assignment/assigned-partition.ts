@@ -19,6 +19,11 @@ export interface PartialBatch {
   readonly batch: FetchedBatch;
 }
 
+interface InitialState extends Pick<AssignedPartition, 'end' | 'paused'> {
+  /** Whether `offsetReset` applies to a start beyond the end of the log. Otherwise the partition is finished at once. */
+  readonly checksStart: boolean;
+}
+
 /** One assignment of a partition to this consumer. It decides whether records are delivered, and `progress` which ones. */
 export class AssignedPartition implements TopicPartition {
   readonly topic: string;
@@ -26,16 +31,18 @@ export class AssignedPartition implements TopicPartition {
   readonly progress: PartitionProgress;
   /** Tracks failures of the start offset lookup. */
   readonly lookup = new Contact();
+  readonly #checksStart: boolean;
   #end: Offset | undefined;
   #cutShort: StableEnd | undefined;
   #paused: boolean;
   #ownership: 'owned' | 'revoked' | 'lost' = 'owned';
   #revokedAtMs = Infinity;
 
-  constructor({ topic, partition }: TopicPartition, { end, paused }: Pick<AssignedPartition, 'end' | 'paused'>) {
+  constructor({ topic, partition }: TopicPartition, { end, paused, checksStart }: InitialState) {
     this.topic = topic;
     this.partition = partition;
     this.progress = new PartitionProgress(this);
+    this.#checksStart = checksStart;
     this.#end = end;
     this.#paused = paused;
   }
@@ -94,7 +101,7 @@ export class AssignedPartition implements TopicPartition {
   startAt(position: ReadPosition): void {
     position.paused = this.#paused;
     // A program that skips past the end while it reads is finished. A reset would make it read the same records forever.
-    position.needsRangeCheck = position.next > position.before && !this.progress.hasDelivered;
+    position.needsRangeCheck = this.#checksStart && position.next > position.before && !this.progress.hasDelivered;
     this.progress.startAt(position);
   }
 

@@ -11,9 +11,11 @@ export class AssignedPartitions {
   /** Partitions revoked in the current rebalance. Any that are assigned again keep their paused state. */
   readonly #released = new Map<string, AssignedPartition>();
   #hasEnds: boolean;
+  readonly #checksStart: boolean;
   #hasRemovedOpenRecords = false;
 
-  constructor({ hasEnds }: { readonly hasEnds: boolean }) {
+  constructor({ hasEnds, checksStart }: { readonly hasEnds: boolean; readonly checksStart: boolean }) {
+    this.#checksStart = checksStart;
     this.#hasEnds = hasEnds;
   }
 
@@ -42,7 +44,8 @@ export class AssignedPartitions {
   add(topicPartition: TopicPartition): AssignedPartition {
     const name = partitionName(topicPartition.topic, topicPartition.partition);
     const paused = this.#released.get(name)?.paused ?? this.isNextPaused;
-    const assigned = new AssignedPartition(topicPartition, { end: this.#hasEnds ? undefined : Infinity, paused });
+    const end = this.#hasEnds ? undefined : Infinity;
+    const assigned = new AssignedPartition(topicPartition, { end, paused, checksStart: this.#checksStart });
     this.#byName.set(name, assigned);
     return assigned;
   }

@@ -37,6 +37,7 @@ import { findStableEnds, type StableEnd } from '../fetching/stable-ends.ts';
 import { resolveReset } from '../fetching/start-position.ts';
 import { type GroupMembership, NO_MEMBER } from '../group/membership.ts';
 import { commitOffsets, fetchCommitted } from './commit-requests.ts';
+import type { FailedWrites } from './failed-writes.ts';
 import { OutputBarrier } from './output-barrier.ts';
 import { PendingCommits, type PendingOffset } from './pending-commits.ts';
 
@@ -86,6 +87,13 @@ interface CommitKind {
   readonly wasHeld?: boolean;
 }
 
+interface OffsetManagerParts {
+  readonly link: CoordinatorLink | undefined;
+  readonly assigned: AssignedPartitions;
+  readonly initial: InitialPartitions;
+  readonly failedWrites: FailedWrites;
+}
+
 export class OffsetManager {
   readonly counters: CommitCounters = { commits: 0, commitMs: 0 };
   readonly #cluster: Cluster;
@@ -111,16 +119,14 @@ export class OffsetManager {
   constructor(
     cluster: Cluster,
     options: ResolvedConsumerOptions,
-    link: CoordinatorLink | undefined,
-    assigned: AssignedPartitions,
-    initial: InitialPartitions,
+    { link, assigned, initial, failedWrites }: OffsetManagerParts,
   ) {
     this.#cluster = cluster;
     this.#options = options;
     this.#link = link;
     this.#assigned = assigned;
     this.#initial = initial;
-    this.#barrier = new OutputBarrier(cluster, assigned);
+    this.#barrier = new OutputBarrier(cluster, assigned, failedWrites);
   }
 
   /** Commits as this member from now on; undefined for partitions that are assigned manually. */
@@ -142,6 +148,7 @@ export class OffsetManager {
     if (this.#autoCommitInFlight !== undefined) return this.#autoCommitInFlight;
     const { all } = this.#assigned;
     if (!this.#waitsForOutput()) return this.#autoCommit(this.#dueOffsets(all));
+    if (this.#dueOffsets(all).length > 0) this.#barrier.onCommitDelayed();
     if (!this.#isAutoCommitHeld) void this.#autoCommitAfterOutput();
     return this.#autoCommit(this.#startOffsets(all), { isStart: true });
   }
@@ -160,16 +167,11 @@ export class OffsetManager {
     if (failure === undefined) await this.#autoCommit(offsets, { wasHeld: true });
   }
 
-  /** A `write` has failed that may be the output of a processed record. */
-  onOutputFailed(error: SluiceError): void {
-    this.#barrier.failure ??= error;
-  }
-
   /** A background commit is retried only at the next interval, and can miss a moving coordinator twice in a row. */
   stalls(nowMs: number): (Stall | undefined)[] {
     const action = `commit offsets of group ${this.#link?.key}`;
     const intervalMs = this.#timer === undefined ? 0 : this.#options.autoCommitIntervalMs;
-    return this.#assigned.all.map(({ progress }) => {
+    const ofPartitions = this.#assigned.all.map(({ progress }) => {
       const { commits } = progress;
       // No background commit would end the failure of a `commit()` call that had nothing new to store.
       const isSettled = progress.committed >= 0 && progress.offsetToCommit('processed') === undefined;
@@ -179,6 +181,8 @@ export class OffsetManager {
         ? commits.stall(nowMs, action, waitMs)
         : commits.stallOnDemand(nowMs, action, waitMs);
     });
+    const isDue = (): boolean => this.#dueOffsets(this.#assigned.all).length > 0;
+    return [...ofPartitions, this.#barrier.stall(nowMs, action, isDue)];
   }
 
   /** Whether the start of a partition depends on the time, and the consumer may commit it. See `GroupStart`. */
@@ -333,7 +337,6 @@ export class OffsetManager {
    * If the rebalance takes a partition whose offset is not committed, the others are committed before the call rejects.
    */
   async commitForApplication(given: readonly OffsetToCommit[], signal: AbortSignal): Promise<void> {
-    if (this.#barrier.failure !== undefined) throw this.#barrier.failure;
     const mayWait = this.#membership?.isCooperative && this.#waitingCommits < MAX_WAITING_COMMITS;
     if (given.length === 0 || !mayWait) return this.commit(given, signal);
     this.#waitingCommits++;
@@ -429,6 +432,7 @@ export class OffsetManager {
     const { clock } = this.#cluster.dependencies;
     const sentMs = clock.monotonicMs();
     const { state } = this.#membership ?? {};
+    if (!isStart) this.#barrier.onCommitSent();
     for (const each of offsets) {
       const assigned = this.#assigned.get(each);
       if (assigned === undefined) continue;

@@ -4,10 +4,13 @@
  */
 import { SluiceError } from '../../../common/base/errors.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import { Contact, type Stall } from '../../base/contact.ts';
+import { describeFailure } from '../../base/describe-failure.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { OffsetToCommit } from '../../cluster/committed-offsets.ts';
 import type { AssignedPartition } from '../assignment/assigned-partition.ts';
 import type { AssignedPartitions } from '../assignment/assigned-partitions.ts';
+import type { FailedWrites } from './failed-writes.ts';
 
 type OffsetsByPartition = Map<AssignedPartition, OffsetToCommit>;
 
@@ -22,20 +25,22 @@ export interface HeldOffsets {
 }
 
 export class OutputBarrier {
-  /** The failure of a `write` that may be the output of a processed record. No such record is committed afterwards. */
-  failure: SluiceError | undefined;
   readonly #cluster: Cluster;
   readonly #assigned: AssignedPartitions;
+  readonly #writes: FailedWrites;
+  /** Tracks how long a due commit has been held back. */
+  readonly #delay = new Contact();
   readonly #held = new Set<OffsetsByPartition>();
 
-  constructor(cluster: Cluster, assigned: AssignedPartitions) {
+  constructor(cluster: Cluster, assigned: AssignedPartitions, writes: FailedWrites) {
     this.#cluster = cluster;
     this.#assigned = assigned;
+    this.#writes = writes;
   }
 
   /** Whether processed records can be committed at once. */
   get isOpen(): boolean {
-    return this.failure === undefined && !this.#cluster.output.isPending;
+    return this.#writes.failure === undefined && !this.#cluster.output.isPending;
   }
 
   hold(offsets: readonly OffsetToCommit[]): HeldOffsets {
@@ -60,15 +65,51 @@ export class OutputBarrier {
     for (const held of this.#held) if (held.has(assigned)) held.set(assigned, offset);
   }
 
+  onCommitDelayed(): void {
+    this.#delay.onAttempt(this.#cluster.dependencies.clock.monotonicMs());
+  }
+
+  onCommitSent(): void {
+    this.#delay.onSuccess();
+  }
+
+  /** Output that only lingers, or a backlog that is draining, is no stall. */
+  stall(nowMs: number, action: string, isCommitDue: () => boolean): Stall | undefined {
+    if (this.isOpen || !isCommitDue()) {
+      this.#delay.reset();
+      return undefined;
+    }
+    const cause = this.#findCause(nowMs);
+    if (cause === undefined) return undefined;
+    this.#delay.onDelay(cause);
+    return this.#delay.stall(nowMs, action);
+  }
+
+  #findCause(nowMs: number): SluiceError | undefined {
+    const { failure } = this.#writes;
+    const outage = this.#cluster.output.describeOutage(nowMs);
+    if (outage !== undefined) return commitDelayed(`a producer of the same client, which ${outage}`);
+    return (
+      failure && commitDelayed(`the handlers that were running during a failed write: ${describeFailure(failure)}`)
+    );
+  }
+
   async #wait(timeoutMs: number): Promise<SluiceError | undefined> {
-    if (this.failure !== undefined) return this.failure;
+    if (this.#writes.failure !== undefined) return this.#writes.failure;
     const { clock } = this.#cluster.dependencies;
     const settled = this.#cluster.output.whenSettled({ flush: timeoutMs < Infinity }).then(() => true);
-    if (!(await withTimeout(clock, timeoutMs, settled))) return this.failure ?? stillBuffered(timeoutMs);
+    if (!(await withTimeout(clock, timeoutMs, settled))) return this.#writes.failure ?? stillBuffered(timeoutMs);
     // An unawaited `send` that has failed ends the process in this turn, which must happen before the commit.
     await new Promise<void>((resolve) => clock.afterTurn(resolve));
-    return this.failure;
+    return this.#writes.failure;
   }
+}
+
+function commitDelayed(by: string): SluiceError {
+  return new SluiceError('COMMIT_DELAYED', `automatic commits are waiting for ${by}`, {
+    retriable: true,
+    remedy: "If those records are not this consumer's output, send them with a separate Client.",
+  });
 }
 
 function stillBuffered(timeoutMs: number): SluiceError {

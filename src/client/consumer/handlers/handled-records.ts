@@ -62,6 +62,8 @@ export class HandledRecord {
   readonly state = new HandlerState();
   /** Whether later records may have been delivered along with it. */
   isRange = false;
+  /** The number that `FailedWrites` has given to the handler's call. Infinity while none is running. */
+  runningCall = Infinity;
 
   constructor(delivered: InProgress, window: Window) {
     this.delivered = delivered;

@@ -84,9 +84,11 @@ export class TaskProcessor<Input> {
       }
       const input = task.input();
       const call = this.#tracksCalls ? new HandlerCall(handled, consumer, this.#outer) : undefined;
+      consumer.failedWrites.onCallStarted(handled);
       try {
         await (call === undefined ? handler(input) : call.run(handler, input));
       } catch (error) {
+        consumer.failedWrites.onCallEnded(handled, error);
         handled.state.onFailed(error, redelivery?.takeFailures(handled.delivered));
         // `onError` is not told of an error that the handler has caught.
         if (!call?.hasCaughtAbort) void this.#reporter.onFailure(error, input, handled);
@@ -94,6 +96,7 @@ export class TaskProcessor<Input> {
         if (outcome === undefined) continue;
         return outcome;
       }
+      consumer.failedWrites.onCallEnded(handled);
       handled.state.onReturned();
       if (this.scheduler.onSuccess()) this.#reporter.onRecovered(handled);
       const outcome = task.advance() ? await this.#beforeNextRange(task) : 'finished';
