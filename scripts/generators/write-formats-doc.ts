@@ -19,8 +19,9 @@ const VERSIONS: Readonly<Record<StateRow[3], string>> = {
   '055e6e255': '0.7.0',
   a16edcb4f: '0.8.0',
   '3288ea703': '0.9.0',
+  c7b9f306a: '0.10.0',
   // A package ships this page before its commit is known.
-  next: '0.10.0',
+  next: '0.11.0',
 };
 
 type Place = keyof typeof SLUICE_STATE;

@@ -37,6 +37,7 @@ export type StateRow = readonly [
     | '055e6e255'
     | 'a16edcb4f'
     | '3288ea703'
+    | 'c7b9f306a'
     | 'next',
   copiedBy: CopiedBy,
   lost: Outcome,
@@ -93,7 +94,7 @@ export const SLUICE_STATE = {
   file: [
     ['sluice-incarnations', 'storage', 'JSON', '78167f8', 'neither', 'repaired', 'reported', 'reported', 'kept'],
     ['sluice-aborts-checkpoint', 'storage', 'text', '2df36557', 'neither', 'repaired', 'repaired', 'repaired', 'kept'],
-    ['sluice-journal-*', 'storage', 'binary', 'next', 'neither', 'accepted', 'repaired', 'repaired', 'kept'],
+    ['sluice-journal-*', 'storage', 'binary', 'c7b9f306a', 'neither', 'accepted', 'repaired', 'repaired', 'kept'],
     ['.sluice-reserve', 'storage', 'filler', '78167f8', 'neither', 'repaired', 'never', 'never', 'kept'],
     ['.lock.owner', 'system', 'text', '786f72c', 'neither', 'never', 'repaired', 'repaired', 'kept'],
     ['sluice-min-insync-replicas', 'node', 'text', 'a6113bd7', 'neither', 'accepted', 'repaired', 'repaired', 'kept'],
@@ -107,7 +108,7 @@ export const SLUICE_STATE = {
     ['*/sluice-compacted-to-*', 'storage', 'empty', 'e35df83c8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-pruned-*', 'storage', 'empty', 'b6e24e7b3', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-backfill-*', 'storage', 'empty', '3288ea703', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
-    ['*/sluice-journal-*', 'storage', 'empty', 'next', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
+    ['*/sluice-journal-*', 'storage', 'empty', 'c7b9f306a', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
     ['*/sluice-remainder-of-*', 'storage', 'empty', 'b6e24e7b3', 'neither', 'accepted', 'never', 'accepted', 'kept'],
     ['__cluster_metadata-0/directory-id', 'metadata', 'text', 'a6113bd7', 'neither', 'accepted', 'never', 'accepted', 'kept'],
     ['__cluster_metadata-0/restoring', 'metadata', 'empty', '78167f8', 'neither', 'accepted', 'accepted', 'accepted', 'kept'],
@@ -147,7 +148,7 @@ export const SLUICE_STATE = {
     ['sluice.mirrors', 'mirror', 'feature', '2df36557', 'neither', 'repaired', 'never', 'never', 'dropped'],
     ['sluice.tiered.storage', 'tier', 'feature', 'a6113bd7', 'neither', 'repaired', 'never', 'never', 'dropped'],
     ['sluice.one.replica.per.host', 'controller', 'feature', '78167f8', 'neither', 'repaired', 'never', 'never', 'dropped'],
-    ['sluice.derived.min.isr', 'controller', 'feature', 'next', 'neither', 'repaired', 'never', 'never', 'dropped'],
+    ['sluice.derived.min.isr', 'controller', 'feature', 'c7b9f306a', 'neither', 'repaired', 'never', 'never', 'dropped'],
     ['sluice.volume:*', 'node', 'feature', '2df36557', 'neither', 'repaired', 'never', 'never', 'dropped'],
     ['order of features', 'metadata', 'special value', '78167f8', 'neither', 'never', 'never', 'never', 'dropped'],
     ['coordinator epochs', 'metadata', 'tagged field', '2df36557', 'neither', 'accepted', 'never', 'never', 'dropped'],

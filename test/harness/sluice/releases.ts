@@ -13,6 +13,7 @@ export const RELEASES = [
   '055e6e255',
   'a16edcb4f',
   '3288ea703',
+  'c7b9f306a',
 ] as const;
 
 export type Release = (typeof RELEASES)[number];
