@@ -7,8 +7,8 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <flink.version>2.2.0</flink.version>
-    <connector.version>5.0.0-2.2</connector.version>
+    <flink.version>2.3.1</flink.version>
+    <connector.version>5.1.0-2.3</connector.version>
   </properties>
   <dependencies>
     <dependency>

@@ -8,8 +8,8 @@ import { type Available, absent, buildOnce } from './toolchain.ts';
 export const RUNTIME_VERSIONS = {
   node: '26.15.1',
   bun: '1.5.0',
-  deno: '2.9.10',
-  pnpm: '12.31.0',
+  deno: '2.9.11',
+  pnpm: '12.32.0',
   webpack: '5.114.6',
 } as const;
 type Program = keyof typeof RUNTIME_VERSIONS;
