@@ -7,8 +7,9 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <!-- zookeeper.ts sets the release. -->
+    <!-- zookeeper.ts sets the releases. -->
     <zookeeper.version>3.10.0</zookeeper.version>
+    <netty.version>4.2.22.Final</netty.version>
   </properties>
   <dependencies>
     <dependency>
@@ -32,6 +33,17 @@
       <groupId>org.xerial.snappy</groupId>
       <artifactId>snappy-java</artifactId>
       <version>1.1.10.13</version>
+    </dependency>
+    <!-- The server needs Netty for TLS, and declares it as optional. -->
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-handler</artifactId>
+      <version>${netty.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-transport-classes-epoll</artifactId>
+      <version>${netty.version}</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>

@@ -63,6 +63,7 @@ export interface Ensemble {
 
 /** Debian's 3.8.0 sometimes stops committing writes after an election. */
 const ZOOKEEPER_VERSION = '3.10.0';
+const NETTY_VERSION = '4.2.22.Final';
 const START_TIMEOUT_MS = 60_000;
 const POLL_MS = 50;
 const PROBE_TIMEOUT_MS = 1000;
@@ -80,8 +81,12 @@ export function findZooKeeper(): Promise<Available<string>> {
   return mavenClassPath({
     name: `zookeeper-${ZOOKEEPER_VERSION}`,
     pom: join(projectRoot, 'test', 'harness', 'kafka', 'zookeeper.pom.xml'),
-    properties: { 'zookeeper.version': ZOOKEEPER_VERSION },
-    required: [`zookeeper-${ZOOKEEPER_VERSION}.jar`, `zookeeper-jute-${ZOOKEEPER_VERSION}.jar`],
+    properties: { 'zookeeper.version': ZOOKEEPER_VERSION, 'netty.version': NETTY_VERSION },
+    required: [
+      `zookeeper-${ZOOKEEPER_VERSION}.jar`,
+      `zookeeper-jute-${ZOOKEEPER_VERSION}.jar`,
+      `netty-handler-${NETTY_VERSION}.jar`,
+    ],
   });
 }
 
