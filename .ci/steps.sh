@@ -7,6 +7,7 @@ export RUNLEVEL=1
 failed=()
 summary=()
 # The scripts install all tools and test data, so a test may be skipped only if a kernel feature is unavailable or not permitted.
+# A step that sets this to the empty string permits no skip.
 PERMITTED_SKIPS='namespaces|cannot mount|needs Linux and root|does not drop pages|has no syncfs'
 
 step() { # step NAME COMMAND... : runs the command and records its result
@@ -18,7 +19,7 @@ step() { # step NAME COMMAND... : runs the command and records its result
   status=${PIPESTATUS[0]}
   if [ "$status" -ne 0 ]; then
     result="FAILED with $status"
-  elif grep -aE '^ *﹣ ' "$log" | grep -avE "# .*($PERMITTED_SKIPS)" >/dev/null; then
+  elif grep -aE '^ *﹣ ' "$log" | grep -avE "# .*(${PERMITTED_SKIPS:-^$})" >/dev/null; then
     result="FAILED because a test was skipped"
   fi
   [ "$result" = ok ] || failed+=("$name")

@@ -45,7 +45,11 @@ jobs:
       - uses: ./.github/actions/prepare-linux
         with:
           cache-name: ci-${{ matrix.suite }}
-      - run: .ci/remaining ${{ matrix.suite }}
+      - if: matrix.suite != 'cluster'
+        run: .ci/remaining ${{ matrix.suite }}
+      # Only root can mount the loop devices on which tests cut the power.
+      - if: matrix.suite == 'cluster'
+        run: scripts/ci/as-root.sh .ci/remaining cluster
 
   # What needs nothing but Node, on each system.
   systems:

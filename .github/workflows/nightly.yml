@@ -26,8 +26,8 @@ jobs:
       - uses: ./.github/actions/prepare-linux
         with:
           cache-name: nightly-${{ matrix.part }}
-      - if: matrix.part != 'deploy'
+      - if: matrix.part != 'cluster' && matrix.part != 'deploy'
         run: .ci/nightly ${{ matrix.part }}
-      # Podman and the kubelet need root.
-      - if: matrix.part == 'deploy'
-        run: sudo env "PATH=$PATH" .ci/nightly deploy
+      # Loop devices, Podman and the kubelet need root.
+      - if: matrix.part == 'cluster' || matrix.part == 'deploy'
+        run: scripts/ci/as-root.sh .ci/nightly ${{ matrix.part }}

@@ -76,6 +76,11 @@ test('CI runs .ci/run and the remaining files of every slow suite for each chang
   assert.deepEqual([...core, ...remaining].map(({ path }) => path).sort(), slowFiles().sort());
 });
 
+test('the cluster suite runs as root, because it would otherwise skip the power failures', () => {
+  having(JOBS, "if: matrix.suite == 'cluster'\n        run: scripts/ci/as-root.sh .ci/remaining cluster");
+  assert.match(having(JOBS, 'as-root.sh .ci/nightly')[0]!, /if: matrix\.part == 'cluster'.*\n +run: scripts/);
+});
+
 test('each test job may attach strace to a broker', () => {
   for (const job of TEST_JOBS) assert.match(job.includes('prepare-linux') ? ACTION : job, /ptrace_scope=0/);
 });

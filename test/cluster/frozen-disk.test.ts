@@ -7,12 +7,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Client } from '../../src/client/public/client.ts';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
+import { SKIP_LOOP_DISKS as skip } from '../harness/cluster/loop-disk.ts';
 import { readAll } from '../harness/protocol/partition-io.ts';
 import { startBrokerProcess } from '../harness/sluice/sluice-process.ts';
 
 const run = (program: string, ...args: string[]) => promisify(execFile)(program, args);
-const skip =
-  process.platform === 'linux' && process.getuid?.() === 0 ? false : 'a loop file system needs Linux and root';
 const ROUNDS = 5;
 /** The disk thaws only after the other one has done its work, so this ends only a test that has failed. */
 const GIVE_UP_MS = 20_000;
@@ -44,7 +43,7 @@ for (const metadata of ['healthy', 'freezing']) {
     cleanUps.push(() => Promise.all([quiet.close(), busy.close()]));
     const create = (name: string, configs = {}) =>
       busy.admin().createTopic({ name, assignments: [[1], [1], [1], [1]], configs });
-    await create('ledger', { 'flush.messages': '1' });
+    await create('ledger');
     await create('rolled', { 'segment.ms': '1' });
     await create('expired', { 'segment.ms': '1', 'retention.ms': '1', 'file.delete.delay.ms': '0' });
     await create('compacted', { 'segment.ms': '1', 'cleanup.policy': 'compact', 'file.delete.delay.ms': '0' });

@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { Client } from 'sluice';
 import { until } from '../../../src/common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
+import { SKIP_LOOP_DISKS as skip } from '../../harness/cluster/loop-disk.ts';
 import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { MAIN, SluiceProcess } from '../../harness/sluice/sluice-process.ts';
@@ -123,8 +124,6 @@ test('a clone that starts after take-ownership does not become the owner', async
   await site.start(MAIN, 'localhost');
   await site.expectRejection();
 });
-
-const skip = process.platform === 'linux' && process.getuid?.() === 0 ? false : 'a loop device needs Linux and root';
 
 for (const volume of ['original', 'snapshot']) {
   test(`remote objects are deleted only by the original volume: ${volume} mounted at the same path`, {
