@@ -57,8 +57,6 @@ class VersionedCluster {
       'node.id': String(id),
       listeners: `PLAINTEXT://127.0.0.1:${this.#port + id - 1}`,
       ...this.#quorumConfig(id),
-      // Without a value, only the brokers of this version derive a minimum ISR of 2.
-      ...(this.#quorum === 'zookeeper' && { 'min.insync.replicas': '2' }),
       'default.replication.factor': '3',
       'offsets.topic.num.partitions': '3',
       'transaction.state.log.num.partitions': '3',

@@ -92,8 +92,8 @@ it('streams over TLS', async (context) => {
   assert.equal(reads.callCount(), 0);
 });
 
-it('with flush.messages=1, a follower acknowledges records only after flushing them', async (context) => {
-  const cluster = await startLinkedBrokers(context, { 'flush.messages': '1' });
+it('a follower acknowledges records only after flushing them', async (context) => {
+  const cluster = await startLinkedBrokers(context, {});
   await until(() => cluster.streamed().length === 2);
   const { log } = cluster.replicas().find(({ isLeader }) => !isLeader)!;
   const append = log.appender.appendAsFollower.bind(log.appender);

@@ -18,6 +18,7 @@ import { sluiceRestoreRecords } from '../../../src/common/protocol/apis/sluice-r
 import type { Api } from '../../../src/common/protocol/schema.ts';
 import { buildBatch } from '../../../src/common/records/builder.ts';
 import type { BrokerServices } from '../../../src/server/broker/services.ts';
+import { NO_FSYNC } from '../../../src/server/config/no-fsync.ts';
 import { NODE_SOFTWARE } from '../../../src/server/connections/nodes/node-connection.ts';
 import type { Partition } from '../../../src/server/replication/partition.ts';
 import { disk } from '../../../src/server/system/files/disk.ts';
@@ -32,7 +33,7 @@ import {
 type Request = readonly [Api, number, Body];
 
 const topic = 'orders';
-const FLUSHED = { configs: { 'flush.messages': '1' } };
+const UNFLUSHED = { configs: { 'flush.messages': NO_FSYNC['log.flush.interval.messages'] } };
 const MIB = 2 ** 20;
 
 async function start(context: TestContext, options: InProcessNodeOptions = {}) {
@@ -109,9 +110,9 @@ function setQuota(connection: TestConnection, entityName: string, key: string, v
 }
 
 for (const [name, thread, options] of [
-  ['the event loop writes', 'never', {}],
-  ['a thread writes', 'always', {}],
-  ['the topic is flushed', 'never', FLUSHED],
+  ['the event loop writes', 'never', UNFLUSHED],
+  ['a thread writes', 'always', UNFLUSHED],
+  ['the topic is flushed', 'never', {}],
 ] as const) {
   test(`a request sees the preceding Produce if ${name}`, async (context) => {
     const connection = (await start(context, { config: { 'sluice.log.writer.thread': thread } })).connect();
@@ -142,7 +143,7 @@ const SMALL_BUDGET = { 'queued.max.request.bytes': String(MIB), 'socket.request.
 
 test('waiting Produce requests stay pipelined and do not count against the memory budget', async (context) => {
   const { connect, pauseFlushes, endOffset } = await start(context, { config: SMALL_BUDGET });
-  await makeTopic(connect(), topic, FLUSHED);
+  await makeTopic(connect(), topic);
   await setQuota(connect(), 'another', 'consumer_byte_rate', 1e9);
   pauseFlushes();
   void pipeline(connect(), Array(10).fill(produceOf(-1, 300_000)));
@@ -151,7 +152,7 @@ test('waiting Produce requests stay pipelined and do not count against the memor
 
 test('pipelined restore requests for different partitions do not block each other', async (context) => {
   const { connect, pauseFlushes, endOffset } = await start(context);
-  const configs = { ...FLUSHED.configs, 'sluice.restore.id': 'backup' };
+  const configs = { 'sluice.restore.id': 'backup' };
   const topicId = await makeTopic(connect(), topic, { partitions: 2, configs });
   const records = buildBatch({ records: [{ key: null, value: null, timestamp: 1 }] });
   const body = { topicId, restoreId: 'backup', timeoutMs: 300_000, previousEndOffset: 0, records };
@@ -171,7 +172,7 @@ for (const [quota, value] of [
     const { connect, pauseFlushes, endOffset } = await start(context, {
       config: { 'quota.window.size.seconds': '60' },
     });
-    await makeTopic(connect(), topic, FLUSHED);
+    await makeTopic(connect(), topic);
     await setQuota(connect(), 'test', quota, value);
     pauseFlushes();
     void pipeline(connect(), Array(10).fill(produceOf(1, 1000)));

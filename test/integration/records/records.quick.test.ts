@@ -199,12 +199,12 @@ function slowSyncDisk(behaviour: {
   });
 }
 
-test('with flush.messages=1 a batch is acknowledged after an fsync, and concurrent requests share fsyncs', async () => {
+test('a batch is acknowledged after an fsync, and concurrent requests share fsyncs', async () => {
   const behaviour = { delayMs: 120, fails: false };
   const fileSystem = slowSyncDisk(behaviour);
   const durable = await startTestBroker({ fileSystem });
   const client = durable.connect();
-  await makeTopic(client, 'durable', { configs: { 'flush.messages': '1' } });
+  await makeTopic(client, 'durable');
   const target = { topic: 'durable' };
   const endedBefore = fileSystem.ended;
   assert.equal((await produceTo(client, target, batchOf(['first']))).errorCode, 0);

@@ -71,7 +71,6 @@ test('the group, transaction and share coordinators resume after a full disk wit
   skip: !mounted && 'cannot mount a volume',
 }, async (context) => {
   const config = {
-    'log.flush.interval.messages': '1',
     'offsets.topic.num.partitions': '1',
     'transaction.state.log.num.partitions': '1',
     'share.coordinator.state.topic.num.partitions': '1',

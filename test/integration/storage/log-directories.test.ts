@@ -119,7 +119,7 @@ test('records stay deleted after a power loss once DeleteRecords has returned', 
     const disk = new SimulatedDisk({ random: seededRandom(seed), mode: 'any' });
     let broker = await startOn(disk);
     let connection = broker.connect();
-    await makeTopic(connection, TOPIC, { configs: { 'flush.messages': '1' } });
+    await makeTopic(connection, TOPIC);
     for (let index = 0; index < 10; index++) await produceTo(connection, { topic: TOPIC }, batchOf([`${index}`]));
     const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, offset: 7 }] }];
     const response = await connection.request(deleteRecords, 2, { topics, timeoutMs: 30_000 });

@@ -136,7 +136,7 @@ export const NODE_ACTIONS: readonly Action[] = [
   {
     name: 'options are added and removed live',
     async run(site, shop) {
-      await site.sluice('config alter broker --set log.flush.interval.messages=1 --set log.roll.ms=1');
+      await site.sluice('config alter broker --set log.flush.interval.messages=100 --set log.roll.ms=1');
       await shop.trade();
       await site.sluice('config alter broker --reset log.flush.interval.messages --reset log.roll.ms');
       await site.refuses('topics alter clicks --reset remote.storage.enable', /remote/);
