@@ -1,5 +1,5 @@
 /**
- * Command lines that follow the manual of 0.9.0. Arguments are separated by single spaces, and the test adds the options that
+ * Command lines that follow the manual of 0.10.0. Arguments are separated by single spaces, and the test adds the options that
  * connect to the cluster.
  */
 
@@ -43,6 +43,7 @@ export const RECORD_LINES: readonly string[] = [
   'groups delete-offsets workers --topic orders:0 --execute --json',
   'groups delete workers --yes --json',
   'topics delete-records orders --before end -p 1-2 --yes --json',
+  'topics delete-records --regex ord.* --before end --yes --json',
   'config alter topic orders --set retention.ms=1d --yes --json',
   'config describe topic orders --all --json',
   'cluster describe --json',
@@ -88,7 +89,7 @@ export const featureLines = ({ bucket }: { readonly bucket: string }): string[] 
     'add mails text --raw --key ann',
     'jobs mails --state waiting --limit 5 --cursor 0-0',
     'job mails first',
-    'cancel mails first --yes',
+    'cancel mails first --group mails --yes',
     `schedule mails nightly {} --cron @daily --time-zone Europe/Berlin ${JOB}`,
     'schedule mails hourly text --raw --every 1h',
     'schedules mails',
@@ -102,6 +103,8 @@ export const featureLines = ({ bucket }: { readonly bucket: string }): string[] 
   ...[`register ${CART}`, `check ${CART}`, 'config carts --compatibility FULL --normalize true', 'list'].map(
     (line) => `schemas ${line} --json`,
   ),
+  'groups dead-letters emails --json',
+  'groups redrive emails --dry-run --json',
   'topics create orders',
   `produce orders orders.txt --key-separator | ${PROTOBUF}`,
   `consume orders --from-beginning --exit --decode ${PROTOBUF} --json`,

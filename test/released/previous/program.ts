@@ -1,4 +1,4 @@
-/** An application that follows the manual of 0.9.0. It uses only the package's entry points, as a user's project does. */
+/** An application that follows the manual of 0.10.0. It uses only the package's entry points, as a user's project does. */
 import assert from 'node:assert/strict';
 import {
   type Admin,
@@ -31,7 +31,12 @@ const ORDERS: SchemaInput<typeof Order>[] = [
 
 export async function produceAndConsume(): Promise<void> {
   await using broker = await startBroker();
-  const options: ClientOptions = { brokers: broker.bootstrapServers, clientId: 'shop', requestTimeoutMs: 30_000 };
+  const options: ClientOptions = {
+    brokers: broker.bootstrapServers,
+    clientId: 'shop',
+    requestTimeoutMs: 30_000,
+    clusterId: 'any',
+  };
   await using client = new Client(options);
   await client.connect();
   const admin: Admin = client.admin();
@@ -43,6 +48,7 @@ export async function produceAndConsume(): Promise<void> {
     key: 'ann',
     value: ORDERS[0]!,
     headers: { via: 'web' },
+    timestamp: Temporal.Now.instant(),
   });
   assert.deepEqual([receipt.topic, receipt.partition, receipt.offset], ['orders', 0, 0n]);
   await producer.sendAll([{ topic: 'orders', key: 'bob', value: ORDERS[1]! }]);
@@ -130,7 +136,12 @@ export async function handleWithDeadLetters(): Promise<void> {
   const health: Health = consumer.health();
   assert.deepEqual([shipped, health.state], [['lamp', 'chair'], 'closed']);
   const [dead] = await cluster.records('failed');
-  assert.equal(String(dead?.header('dead-letter-offset')), '1');
+  assert.deepEqual([dead?.header('dead-letter-offset'), dead?.header('dead-letter-group')].map(String), [
+    '1',
+    'shipping',
+  ]);
+  const { sent } = await cluster.client().admin().redriveDeadLetters({ group: 'shipping', topic: 'failed' });
+  assert.equal(sent, 1);
 }
 
 export async function processExactlyOnce(): Promise<void> {
