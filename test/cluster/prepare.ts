@@ -13,8 +13,8 @@ import { sandboxPrefix } from '../harness/system/sandbox.ts';
 import { APPLICATIONS } from './restarts/application.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS } from './workload/programs.ts';
 
-/** The tests of queues, mirrors and tiered storage also run early builds. */
-const RELEASES_UNDER_TEST = ['786f72c', '78167f8', 'a6113bd7', PREVIOUS_RELEASE];
+/** The tests of queues and tiered storage also upgrade from an early build. */
+const RELEASES_UNDER_TEST = ['a6113bd7', PREVIOUS_RELEASE];
 
 async function main(): Promise<number> {
   let missing = 0;

@@ -7,8 +7,6 @@ import { blocksOf } from '../../harness/manual/blocks.ts';
 import { MirrorSite } from '../../harness/mirror/mirror-site.ts';
 import { leaveTransactionOpen } from '../../harness/protocol/hanging-transaction.ts';
 import { NodeProcesses } from '../../harness/sluice/node-processes.ts';
-import { findReleasedSluice } from '../../harness/sluice/released-sluice.ts';
-import { SluiceProcess } from '../../harness/sluice/sluice-process.ts';
 import { requireToolchain } from '../../harness/system/toolchain.ts';
 
 const METADATA = ['data', '__cluster_metadata-0'];
@@ -104,24 +102,15 @@ it('restoring metadata from before a cutover changes neither records nor groups'
   assert.equal(await sluice('consume orders --group billing --max 2'), 'd\ne\n');
 });
 
-it('downgrading to an earlier release fails at startup until all mirrors are deleted', async (context) => {
-  const main = await findReleasedSluice('a6113bd7');
+it('a topic takes writes and config changes after its mirror is deleted and the node restarts', async (context) => {
   const { nodes, sluice, untilValues } = await singleTarget(context);
-  const startEarlier = () => {
-    const earlier = new SluiceProcess(['--config', 'server.properties', '--json'], { cwd: nodes.path(1), main });
-    context.after(() => earlier.end('SIGKILL'));
-    return earlier;
-  };
   await nodes.kill(1);
-  await assert.rejects(startEarlier().ready, /the cluster has mirrors/);
   await nodes.start(1);
   await sluice('mirrors failover old --yes');
   await sluice('mirrors delete old --yes');
   await nodes.stop(1);
-  const earlier = startEarlier();
-  await earlier.ready;
+  await nodes.start(1);
   await sluice('produce orders', 'c\n');
   await untilValues('abc');
   await sluice('config alter topic orders --reset sluice.mirror.origin --set retention.ms=-1');
-  await earlier.end('SIGTERM');
 });

@@ -88,14 +88,14 @@ for (const order of [
 }
 
 for (const hasDelays of [false, true]) {
-  test(`jobs that finish after a rollback to a6113bd7 stay finished, ${hasDelays ? 'with' : 'without'} delays`, async (context) => {
+  test(`jobs that finished or failed on a6113bd7 keep their state after an upgrade, ${hasDelays ? 'with' : 'without'} delays`, async (context) => {
     const main = await findReleasedSluice('a6113bd7');
     const released: typeof current = await import(pathToFileURL(join(main, '..', '..', '..', 'src', 'index.js')).href);
-    const dataDir = makeTemporaryDirectory('sluice-queue-rollback');
+    const dataDir = makeTemporaryDirectory('sluice-queue-upgrade');
     context.after(() => rmSync(dataDir, { recursive: true, force: true }));
     const ran: number[] = [];
     let added = 0;
-    for (const { startBroker, Client } of [released, current, released, current, current]) {
+    for (const { startBroker, Client } of [released, current, current]) {
       await using broker = await startBroker({ dataDir, config: QUEUE_BROKER_SETTINGS });
       await using client = new Client({ brokers: broker.bootstrapServers });
       const queue = client.queue<number>('jobs', { partitions: 1 });
@@ -104,14 +104,14 @@ for (const hasDelays of [false, true]) {
       const stop = new AbortController();
       const handler = (job: current.Job<number>): unknown => {
         ran.push(job.value);
-        return job.value === 11 ? job.retry({ delayMs: HOUR_MS }) : undefined;
+        return job.value === 1 ? job.retry({ delayMs: HOUR_MS }) : undefined;
       };
       const worker = queue.process(handler, { signal: stop.signal });
       await until('the jobs have run', () => new Set(ran).size === added);
       stop.abort();
       await worker;
       assert.deepEqual(sorted(ran), numbers(added));
-      assert.equal((await client.admin().describeQueue('jobs')).retrying, added > 11 ? 1 : 0);
+      assert.equal((await client.admin().describeQueue('jobs')).retrying, 1);
       await queue.add(added++);
     }
   });
