@@ -104,7 +104,7 @@ export const featureLines = ({ bucket }: { readonly bucket: string }): string[] 
     (line) => `schemas ${line} --json`,
   ),
   'groups dead-letters emails --json',
-  'groups redrive emails --dry-run --json',
+  'groups redrive emails --yes --json',
   'topics create orders',
   `produce orders orders.txt --key-separator | ${PROTOBUF}`,
   `consume orders --from-beginning --exit --decode ${PROTOBUF} --json`,
