@@ -12,7 +12,7 @@ import { type Available, compileJava } from '../harness/system/toolchain.ts';
 
 /** The newest release of the connector, and the release of Flink that it is built for. */
 const CONNECTOR_VERSION = '5.1.0-2.3';
-export const FLINK_VERSION = '2.3.1';
+export const FLINK_VERSION = '2.3.0';
 const SOURCES = join(projectRoot, 'test', 'ecosystem', 'flink');
 const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto', '-Xmx512m'];
 /** Flink's serializers need it. */

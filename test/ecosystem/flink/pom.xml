@@ -7,7 +7,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <flink.version>2.3.1</flink.version>
+    <flink.version>2.3.0</flink.version>
     <connector.version>5.1.0-2.3</connector.version>
   </properties>
   <dependencies>
