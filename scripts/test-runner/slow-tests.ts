@@ -17,7 +17,11 @@ export const SHORT_FORMS: Readonly<Record<string, string>> = {
   SLUICE_CLUSTER_KILLS: '2',
   SLUICE_CLUSTER_MINUTES: '0.5',
   SLUICE_CLUSTER_ROUNDS: '1',
+  SLUICE_AGE_SHARE: '0.05',
+  SLUICE_DEPLOYS: '3',
   SLUICE_POWER_FAILURES: '1',
+  SLUICE_PROGRAMS: '4',
+  SLUICE_STREAMS_KILLS: '2',
 };
 
 export const DURATIONS_FILE: string = join(projectRoot, 'scripts', 'test-runner', 'test-durations.json');

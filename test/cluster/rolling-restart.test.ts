@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ResourceType } from '../../src/common/security/acl-types.ts';
 import { Operation } from '../../src/common/security/operations.ts';
 import { Client } from '../../src/index.ts';
-import { AGED } from '../harness/aged-state.ts';
+import { AGED, type Age } from '../harness/aged-state.ts';
 import { ageCluster } from '../harness/cluster/aged-cluster.ts';
 import type { Cluster } from '../harness/cluster/cluster.ts';
 import { PLAIN_LAYOUT } from '../harness/cluster/layouts.ts';
@@ -22,6 +22,14 @@ import { CALLS_THAT_WAIT, isClientDefect } from './restarts/client-defects.ts';
 import { findWorkloadClient, WORKLOAD_CLIENTS, type WorkloadClient } from './workload/programs.ts';
 
 const ROUNDS = Number(process.env['SLUICE_CLUSTER_ROUNDS'] ?? 5);
+const AGE_SHARE = Number(process.env['SLUICE_AGE_SHARE'] ?? 1);
+const AGE: Age = {
+  groups: AGED.groups,
+  commitsPerGroup: Math.ceil(AGED.commitsPerGroup * AGE_SHARE),
+  abandonedGroups: Math.ceil(AGED.abandonedGroups * AGE_SHARE),
+  hourlySegments: Math.ceil(AGED.hourlySegments * AGE_SHARE),
+  producerIds: Math.ceil(AGED.producerIds * AGE_SHARE),
+};
 const CLIENTS: readonly WorkloadClient[] = [...WORKLOAD_CLIENTS, 'sluice'];
 const PARTITIONS = 3;
 /** Only a hang takes this long. */
@@ -44,7 +52,7 @@ for (const [name, setup] of Object.entries(SETUPS)) {
     context.after(() => Promise.all(applications.map((each) => each[Symbol.asyncDispose]())));
     const cluster = await startProcessCluster({ ...setup, healthChecks: true });
     context.after(() => cluster.close());
-    await ageCluster(cluster, AGED);
+    await ageCluster(cluster, AGE);
     await waitUntilRecovered(cluster);
     await prepare(cluster);
     let phase = 'before the restarts';
