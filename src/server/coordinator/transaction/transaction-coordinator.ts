@@ -361,13 +361,16 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
 
   async #writeMarkers(prepared: Transaction): Promise<void> {
     const { transactionalId, producerId, producerEpoch, clientVersion: transactionVersion } = prepared;
-    // The shard calls this while it writes the decision. In the next turn of the event loop, the producer has its answer.
-    await new Promise<void>((resolve) => this.context.clock.afterTurn(resolve));
+    const endOfTurn = () => new Promise<void>((resolve) => this.context.clock.afterTurn(resolve));
+    // The shard calls this while it writes the decision.
+    await endOfTurn();
     const shard = this.#shardOf(transactionalId);
     if (shard === undefined) return;
     const isCurrent = (): boolean =>
       shard.phase === 'active' && shard.state.transactions.get(transactionalId) === prepared;
     await shard.untilCommitted();
+    // The commit also releases the producer's answer, which goes first.
+    await endOfTurn();
     // The marker of an earlier transaction may have to be written first.
     const repair = this.#recovery.repairOf(producerId);
     if (repair !== undefined) await repair;
