@@ -15,7 +15,7 @@ import { splitFetch } from '../../src/client/consumer/fetching/fetched-batch.ts'
 import { systemClock } from '../../src/common/base/clock.ts';
 import { silentLogger } from '../../src/common/base/logging/logger.ts';
 import { systemRandom } from '../../src/common/base/random.ts';
-import { defaultLogConfig } from '../../src/server/storage/base/log-config.ts';
+import { testLogConfig } from '../../src/server/storage/base/log-config.test-support.ts';
 import { Log } from '../../src/server/storage/log/log.ts';
 import { decodeSnapshot } from '../../src/server/storage/producers/producer-snapshot.ts';
 import { createLog, openLog } from '../../src/server/storage/recovery/open-log.ts';
@@ -45,7 +45,7 @@ const dependencies = withSchedulers({
   logger: silentLogger,
   random: systemRandom,
 });
-const config = { ...defaultLogConfig, segmentBytes: 1500, indexIntervalBytes: 300, retentionMs: -1 };
+const config = { ...testLogConfig, segmentBytes: 1500, indexIntervalBytes: 300, retentionMs: -1 };
 const partition = { topic: 'ledger', partition: 0, config, producerIdExpirationMs: 2 ** 52 };
 const isIndex = (name: string): boolean => name.endsWith('.txnindex');
 

@@ -11,7 +11,7 @@ import { test } from 'node:test';
 import { systemClock } from '../../src/common/base/clock.ts';
 import { silentLogger } from '../../src/common/base/logging/logger.ts';
 import { systemRandom } from '../../src/common/base/random.ts';
-import { defaultLogConfig } from '../../src/server/storage/base/log-config.ts';
+import { testLogConfig } from '../../src/server/storage/base/log-config.test-support.ts';
 import { Log } from '../../src/server/storage/log/log.ts';
 import { createLog, openLog } from '../../src/server/storage/recovery/open-log.ts';
 import { withSchedulers } from '../../src/server/storage/schedulers.ts';
@@ -25,7 +25,7 @@ const dependencies = withSchedulers({
   logger: silentLogger,
   random: systemRandom,
 });
-const config = { ...defaultLogConfig, segmentBytes: 1500, indexIntervalBytes: 300, retentionMs: -1 };
+const config = { ...testLogConfig, segmentBytes: 1500, indexIntervalBytes: 300, retentionMs: -1 };
 const topicId = 'ckhF3xLEQsqTd6aJf9KTaQ';
 const partition = { topic: 'orders', partition: 0, config, producerIdExpirationMs: 2 ** 52 };
 

@@ -11,7 +11,8 @@ import * as batch from '../../src/common/records/batch.ts';
 import { ControlType, controlTypeAt } from '../../src/common/records/control.ts';
 import { crc32c } from '../../src/common/records/crc32c.ts';
 import { openRecords } from '../../src/common/records/reader.ts';
-import { defaultLogConfig, type LogConfig } from '../../src/server/storage/base/log-config.ts';
+import { testLogConfig } from '../../src/server/storage/base/log-config.test-support.ts';
+import type { LogConfig } from '../../src/server/storage/base/log-config.ts';
 import { defaultCleanerSettings } from '../../src/server/storage/cleaner/log-cleaner.ts';
 import { LogManager } from '../../src/server/storage/directories/log-manager.ts';
 import { Log } from '../../src/server/storage/log/log.ts';
@@ -304,7 +305,7 @@ function newPartition(index: number): WorldPartition {
     partition: index % 2,
     topicId: TOPIC_IDS[index % TOPIC_IDS.length]!,
     config: {
-      ...defaultLogConfig,
+      ...testLogConfig,
       segmentBytes: [700, 1500, 4000][index % 3]!,
       indexIntervalBytes: [1, 200, 400][index % 3]!,
       retentionBytes: 4000,

@@ -1,4 +1,4 @@
-/** Share partitions over real logs, with simulated time and a share coordinator in memory. */
+/** Share partitions over real logs, with a simulated disk and clock, and a share coordinator in memory. */
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { isFileRegion, type ReplyPart } from '../../common/base/files/file-region.ts';
@@ -15,6 +15,7 @@ import { Partition } from '../replication/partition.ts';
 import { SOLE_REPLICA } from '../replication/sole-replica.test-support.ts';
 import type { LogConfig } from '../storage/base/log-config.ts';
 import { newLog, testDependencies } from '../storage/log/log.test-support.ts';
+import { SimulatedDisk } from '../system/files/simulated-disk.test-support.ts';
 import { Deadlines } from '../system/scheduling/deadlines.ts';
 import { StateLimit } from '../system/state-limits.ts';
 import type { DeadRange } from './dead-letters/dead-letters.ts';
@@ -81,16 +82,12 @@ export class TestQueue {
   readonly #deadlines = new Deadlines(this.clock);
   readonly #partitions: SharePartitions;
 
-  constructor(
-    directory: string,
-    settings: Partial<ShareGroupSettings>,
-    partitions: number,
-    config: Partial<LogConfig>,
-  ) {
+  constructor(settings: Partial<ShareGroupSettings>, partitions: number, config: Partial<LogConfig>) {
     const { clock } = this;
     this.settings = { ...DEFAULTS, ...settings };
+    const fileSystem = new SimulatedDisk({ random: seededRandom(1) }).boot();
     this.sources = Array.from({ length: partitions }, (_, index) => {
-      const log = newLog(`${directory}/t-${index}`, config, testDependencies({ clock }));
+      const log = newLog(`/t-${index}`, config, testDependencies({ fileSystem, clock }));
       const state = { leader: 1, leaderEpoch: 0, partitionEpoch: 0, replicas: [1], inSyncReplicas: [1] };
       return new Partition(
         { topicId: TOPIC_ID, log, brokerId: 1, state, minInSyncReplicas: 1 },
@@ -191,6 +188,7 @@ export class TestQueue {
     this.append(buildBatch({ ...header, records }), partition);
   }
 
+  /** The batch becomes visible after its fsync, for which `settle` and `fetch` wait. */
   append(batch: Buffer, partition = 0): void {
     const source = this.sources[partition]!;
     assert.ok(source.append(batch, { origin: 'coordinator' }, 1).ok);
@@ -212,6 +210,7 @@ export class TestQueue {
 
   /** Without `maxWaitMs`, returns the jobs that the member can acquire without advancing time. */
   async fetch(memberId: string, { minBytes = 1, maxWaitMs, ...limits }: FetchOptions = {}): Promise<Job[]> {
+    if (this.sources.some(({ log }) => log.committableOffset < log.endOffset)) await this.settle();
     const targets = this.sources.map(
       (_, index): FetchTarget => ({ shared: this.shared(index), acquired: undefined, error: undefined }),
     );

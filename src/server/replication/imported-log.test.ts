@@ -86,7 +86,7 @@ describe('a failback truncation', () => {
   async function leaderBeforeCut() {
     const { create, host } = await startReplicas();
     const partition = create(0, LEADER, configOf({ mirrorId: 'mirror' }));
-    for (const value of ['a', 'b']) append(partition, value);
+    for (const value of ['a', 'b']) await append(partition, value);
     host(0, { ...LEADER, leaderEpoch: 4, partitionEpoch: 8 });
     followerReaches(partition, 2);
     return partition;
@@ -125,7 +125,7 @@ describe('a failback truncation', () => {
   it('fails an assertion on a follower, or after an append in this epoch', async () => {
     const partition = await leaderBeforeCut();
     const cut = () => partition.imported.truncate(() => undefined);
-    append(partition, 'c');
+    await append(partition, 'c');
     assert.throws(cut, /only a leader that has appended nothing/);
     partition.update({ ...FOLLOWER, leaderEpoch: 5, partitionEpoch: 9 });
     assert.throws(cut, /only a leader that has appended nothing/);

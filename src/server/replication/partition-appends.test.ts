@@ -12,11 +12,11 @@ const PERMANENT = { errorCode: POLICY_VIOLATION, message: 'read-only', isTempora
 const idempotent = (baseSequence: number) => oneRecord({ producerId: 7, producerEpoch: 0, baseSequence });
 
 describe('partition metrics', () => {
-  it('count every append, but the records and bytes only of new batches', () => {
+  it('count every append, but the records and bytes only of new batches', async () => {
     const statistics = new TopicStatistics();
     const replica = new TestReplica({ statistics, recordEpochs: [1, 1] });
     const batch = () => buildRecords({ values: ['a', 'b', 'c'], producerId: 7, producerEpoch: 0, baseSequence: 0 });
-    for (const sent of [batch(), batch(), idempotent(9)]) replica.produce(sent);
+    for (const sent of [batch(), batch(), idempotent(9)]) await replica.produce(sent);
     const bytesIn = batch().length;
     const expected = { ...new TopicStatistics(), produceRequests: 3, failedProduceRequests: 1, recordsIn: 3, bytesIn };
     assert.deepEqual({ ...statistics }, expected);
@@ -34,9 +34,9 @@ describe('partition metrics', () => {
 });
 
 describe('an append', () => {
-  it('carries the current leader epoch', () => {
+  it('carries the current leader epoch', async () => {
     const replica = new TestReplica({ recordEpochs: [1] });
-    replica.produce();
+    await replica.produce();
     assert.equal(replica.log.epochs.epochOf(1), 3);
   });
 
@@ -67,17 +67,17 @@ describe('an append', () => {
     assert.deepEqual(outcomes({ writeRejection: TEMPORARY, takesMarkers: true }), [NOT_ENOUGH_REPLICAS, NONE]);
   });
 
-  it("cannot overtake a new producer's first batch that was rejected temporarily", () => {
+  it("cannot overtake a new producer's first batch that was rejected temporarily", async () => {
     const replica = new TestReplica({ config: { policy: { writeRejection: TEMPORARY } } });
-    replica.produce(idempotent(0));
+    await replica.produce(idempotent(0));
     replica.log.setConfig({ ...replica.log.config, policy: {} });
-    assert.equal(errorOf(replica.produce(idempotent(1))), OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert.equal(errorOf(await replica.produce(idempotent(1))), OUT_OF_ORDER_SEQUENCE_NUMBER);
   });
 
-  it('that fails on a full disk hands over leadership, unlike an invalid one', () => {
+  it('that fails on a full disk hands over leadership, unlike an invalid one', async () => {
     const replica = new TestReplica();
-    replica.produce();
-    assert.notEqual(errorOf(replica.produce(Buffer.alloc(100))), NONE);
+    await replica.produce();
+    assert.notEqual(errorOf(await replica.produce(Buffer.alloc(100))), NONE);
     assert.deepEqual(replica.proposedIsrs, []);
     replica.fillDisk();
     const tooLargeToStage = buildRecords({ values: ['v'.repeat(200_000)] });
@@ -94,23 +94,23 @@ describe('a graceful shutdown', () => {
     ['coordinators', { acks: 1, origin: 'coordinator' }, {}, NONE],
     ['acks=1 producers without followers', { acks: 1 }, SOLE_LEADER, NONE],
   ]) {
-    it(`${expected === NONE ? 'accepts' : 'rejects'} writes of ${writer}`, () => {
+    it(`${expected === NONE ? 'accepts' : 'rejects'} writes of ${writer}`, async () => {
       const replica = new TestReplica({ state, environment: { isDraining: () => true } });
-      assert.equal(errorOf(replica.produce(oneRecord(), options)), expected);
+      assert.equal(errorOf(await replica.produce(oneRecord(), options)), expected);
     });
   }
 
-  it("keeps a producer's batches in order after it has rejected the first", () => {
+  it("keeps a producer's batches in order after it has rejected the first", async () => {
     const replica = new TestReplica({ environment: { isDraining: () => true } });
-    replica.produce(idempotent(0), { acks: 1 });
-    assert.equal(errorOf(replica.produce(idempotent(1))), OUT_OF_ORDER_SEQUENCE_NUMBER);
+    await replica.produce(idempotent(0), { acks: 1 });
+    assert.equal(errorOf(await replica.produce(idempotent(1))), OUT_OF_ORDER_SEQUENCE_NUMBER);
   });
 
-  it('waits only for records that were acknowledged before their replication', () => {
+  it('waits only for records that were acknowledged before their replication', async () => {
     const replica = new TestReplica();
-    replica.produce(oneRecord(), { acks: 1 });
-    replica.produce(oneRecord(), { acks: -1 });
-    replica.produce(Buffer.alloc(100), { acks: 1 });
+    await replica.produce(oneRecord(), { acks: 1 });
+    await replica.produce(oneRecord(), { acks: -1 });
+    await replica.produce(Buffer.alloc(100), { acks: 1 });
     assert.equal(replica.commits.unreplicatedRecords, 1);
     replica.elect(2);
     assert.equal(replica.commits.unreplicatedRecords, 0);
@@ -125,9 +125,9 @@ describe('before an append', () => {
     assert.equal(costOn(2), undefined);
   });
 
-  it('wouldAddProducer is true only on the leader, for an unknown producer id', () => {
+  it('wouldAddProducer is true only on the leader, for an unknown producer id', async () => {
     const replica = new TestReplica();
-    replica.produce(idempotent(0));
+    await replica.produce(idempotent(0));
     assert.deepEqual([replica.partition.wouldAddProducer(7), replica.partition.wouldAddProducer(8)], [false, true]);
     replica.elect(2);
     assert.equal(replica.partition.wouldAddProducer(8), false);

@@ -67,9 +67,9 @@ describe('a partition state update from the controller', () => {
     assert.equal(replica.partition.role, 'follower');
   });
 
-  it('starts a new epoch at the end of the log only after an election', () => {
+  it('starts a new epoch at the end of the log only after an election', async () => {
     const replica = new TestReplica();
-    replica.produce();
+    await replica.produce();
     replica.update({});
     assert.equal(replica.partition.leadership!.epochStartOffset, 0);
     replica.elect(1);
@@ -77,17 +77,17 @@ describe('a partition state update from the controller', () => {
     assert.deepEqual(replica.log.endOffsetForEpoch(4), { epoch: 4, endOffset: 1 });
   });
 
-  it('makes a broker lead again in the same epoch after its log directory was offline', () => {
+  it('makes a broker lead again in the same epoch after its log directory was offline', async () => {
     const replica = new TestReplica();
-    replica.produce();
+    await replica.produce();
     replica.partition.markOffline();
     replica.update({ leader: 1 });
     assert.equal(replica.partition.leadership!.epochStartOffset, 1);
   });
 
-  it('commits records as soon as the controller confirms a smaller ISR', () => {
+  it('commits records as soon as the controller confirms a smaller ISR', async () => {
     const replica = new TestReplica();
-    replica.produce();
+    await replica.produce();
     replica.clock.advance(LAG_TIME_MAX_MS + 1);
     replica.commits.checkFollowers();
     assert.equal(replica.partition.highWatermark, 0);
@@ -121,12 +121,12 @@ describe('a deposed leader', () => {
     assert.deepEqual(wakeUps, [[Infinity], [Infinity]]);
   });
 
-  it('can lead again after an unclean election has truncated committed records', () => {
+  it('can lead again after an unclean election has truncated committed records', async () => {
     const replica = new TestReplica({ state: SOLE_LEADER, recordEpochs: [1, 1] });
     replica.elect(2);
     replica.log.truncateTo(1);
     replica.elect(1);
-    assert.equal(replica.produce().firstOffset, 1);
+    assert.equal((await replica.produce()).firstOffset, 1);
   });
 
   for (const [event, errorCode] of [
@@ -246,10 +246,10 @@ describe('a new leader below min.insync.replicas', () => {
     return replica;
   }
 
-  it('commits the records that its predecessor also has, but none of its own', () => {
+  it('commits the records that its predecessor also has, but none of its own', async () => {
     for (const predecessor of [0, 2]) {
       const replica = succeed(predecessor);
-      replica.produce(undefined, { acks: 1 });
+      await replica.produce(undefined, { acks: 1 });
       assert.equal(replica.partition.highWatermark, 2);
     }
   });
@@ -284,13 +284,13 @@ describe('a new leader below min.insync.replicas', () => {
 });
 
 describe('a partition whose log moves to another directory', () => {
-  it('appends and commits to the new log, even if it is shorter than the old one', () => {
+  it('appends and commits to the new log, even if it is shorter than the old one', async () => {
     const replica = new TestReplica({ state: SOLE_LEADER, recordEpochs: [1, 1, 1] });
     const copy = replica.createLog('/copy-0', [1]);
     const wakeUps = replica.wakeUps();
     replica.partition.replaceLog(copy);
     assert.deepEqual(wakeUps, [0]);
-    replica.produce();
+    await replica.produce();
     assert.deepEqual([copy.endOffset, copy.highWatermark], [2, 2]);
   });
 

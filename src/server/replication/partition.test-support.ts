@@ -1,6 +1,5 @@
 /** A partition of broker 1 on a simulated disk. Tests play the controller, the followers and the clients. */
 
-import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { silentLogger } from '../../common/base/logging/logger.ts';
 import { seededRandom } from '../../common/base/random.ts';
@@ -8,7 +7,7 @@ import { SimulatedClock } from '../../common/base/simulated-clock.test-support.t
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { buildMarker } from '../../common/records/transaction-marker.ts';
 import type { LogConfig } from '../storage/base/log-config.ts';
-import { buildRecords, FIRST_TIMESTAMP, newLog, testDependencies } from '../storage/log/log.test-support.ts';
+import { buildRecords, FIRST_TIMESTAMP, newLog, preload, testDependencies } from '../storage/log/log.test-support.ts';
 import { Log } from '../storage/log/log.ts';
 import { SimulatedDisk } from '../system/files/simulated-disk.test-support.ts';
 import { BusyFollowers } from './leader/busy-followers.ts';
@@ -115,9 +114,8 @@ export class TestReplica {
 
   createLog(directory: string, recordEpochs: readonly number[], config: Partial<LogConfig> = {}): Log {
     const log = newLog(directory, config, testDependencies({ fileSystem: this.#fileSystem, clock: this.clock }));
-    for (const [baseOffset, leaderEpoch] of recordEpochs.entries()) {
-      assert.ok(log.appender.appendAsFollower(oneRecord({ baseOffset, leaderEpoch })).ok);
-    }
+    const batches = recordEpochs.map((leaderEpoch, baseOffset) => oneRecord({ baseOffset, leaderEpoch }));
+    preload(log, batches);
     log.hosting.listeners.writeStartOffset = async () => true;
     return log;
   }
@@ -144,9 +142,11 @@ export class TestReplica {
     return this.partition.append(batch, { origin }, acks);
   }
 
-  produce(batch = oneRecord(), options = {}) {
+  /** Appends a batch, and waits for its write and its fsync. */
+  async produce(batch = oneRecord(), options = {}) {
     const outcome = this.stage(batch, options);
     this.log.writes.writeNow();
+    await this.settle();
     return outcome;
   }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { silentLogger } from '../../common/base/logging/logger.ts';
 import { seededRandom } from '../../common/base/random.ts';
 import { SimulatedClock } from '../../common/base/simulated-clock.test-support.ts';
@@ -7,7 +8,8 @@ import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { buildBatch } from '../../common/records/builder.ts';
 import { buildMarker } from '../../common/records/transaction-marker.ts';
 import { topicPolicy } from '../state/topic-policy.ts';
-import { defaultLogConfig } from '../storage/base/log-config.ts';
+import { testLogConfig } from '../storage/base/log-config.test-support.ts';
+import { finishCommit } from '../storage/log/log.test-support.ts';
 import type { Appended } from '../storage/record-work/prepare-append.ts';
 import { createLog } from '../storage/recovery/open-log.ts';
 import { withSchedulers } from '../storage/schedulers.ts';
@@ -29,7 +31,7 @@ const STATE: PartitionState = {
   inSyncReplicas: [1, 2],
 };
 
-function leaderOfTwo(config = defaultLogConfig): Partition {
+function leaderOfTwo(config = testLogConfig): Partition {
   const random = seededRandom(1);
   const clock = new SimulatedClock();
   const log = createLog(
@@ -50,11 +52,11 @@ function leaderOfTwo(config = defaultLogConfig): Partition {
   );
 }
 
-function append(partition: Partition): Appended {
+async function append(partition: Partition): Promise<Appended> {
   const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
   const outcome = partition.append(buildBatch({ records }), { origin: 'client' }, -1);
   assert.ok(outcome.ok);
-  partition.log.writes.writeNow();
+  await finishCommit(partition.log);
   return outcome;
 }
 
@@ -82,11 +84,11 @@ for (const { behavior, leaderEpoch, committed } of [
     committed: 1,
   },
 ]) {
-  test(behavior, () => {
+  test(behavior, async () => {
     const partition = leaderOfTwo();
-    append(partition);
+    await append(partition);
     followerFetches(partition, 1);
-    append(partition);
+    await append(partition);
     assert.equal(partition.highWatermark, 1);
     // The follower has fetched the second record, but the high watermark has not advanced yet.
     partition.leadership!.follower(2)!.endOffset = 2;
@@ -102,7 +104,7 @@ test('waiting producers get NOT_LEADER_OR_FOLLOWER when the broker stops', async
   const clock = new SimulatedClock();
   const pending = new Acknowledgements(-1);
   const result = { errorCode: ErrorCode.NONE };
-  pending.add(partition, append(partition), result);
+  pending.add(partition, await append(partition), result);
   const waiting = pending.settled(new Deadlines(clock), 30_000);
   partition.commits.failWaits();
   await waiting;
@@ -111,9 +113,9 @@ test('waiting producers get NOT_LEADER_OR_FOLLOWER when the broker stops', async
   assert.equal(result.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
 });
 
-test('a partition ignores a state with an older partition epoch', () => {
+test('a partition ignores a state with an older partition epoch', async () => {
   const partition = leaderOfTwo();
-  append(partition);
+  await append(partition);
   partition.update({ ...STATE, partitionEpoch: STATE.partitionEpoch - 1, inSyncReplicas: [1] });
   assert.deepEqual(partition.state, STATE);
   assert.equal(partition.highWatermark, 0, 'the follower has not fetched the record');
@@ -124,8 +126,9 @@ test('when a request times out, only the records that the follower lacks have an
   const clock = new SimulatedClock();
   const pending = new Acknowledgements(-1);
   const results = [0, 1, 2].map(() => ({ errorCode: ErrorCode.NONE }));
-  for (const result of results) pending.add(partition, append(partition), result);
+  for (const result of results) pending.add(partition, await append(partition), result);
   const settled = pending.settled(new Deadlines(clock), 1000);
+  await setImmediate();
   followerFetches(partition, 1);
   clock.advance(1000);
   await settled;
@@ -155,7 +158,7 @@ test('if the local log starts after the log start offset, clients learn both off
   const partition = leaderOfTwo();
   const { log } = partition;
   log.truncateFullyAndStartAt(100, 40);
-  append(partition);
+  await append(partition);
   followerFetches(partition, 101);
   const starts = async (): Promise<unknown[]> => {
     const timestamps = [ListOffsetsTimestamp.earliest, ListOffsetsTimestamp.earliestLocal];
@@ -209,7 +212,7 @@ test("a topic's write restrictions also apply to coordinator appends", () => {
   const outcomes = (name: string, configs: Record<string, string>, batch = record) =>
     (['client', 'coordinator'] as const).map((origin) => {
       const partition = leaderOfTwo({
-        ...defaultLogConfig,
+        ...testLogConfig,
         policy: topicPolicy(name, new Map(Object.entries(configs))),
       });
       const outcome = partition.append(batch, { origin }, -1);

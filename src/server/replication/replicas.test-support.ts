@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import type { LogFields, Logger } from '../../common/base/logging/logger.ts';
 import { seededRandom } from '../../common/base/random.ts';
 import { SimulatedClock } from '../../common/base/simulated-clock.test-support.ts';
-import { defaultLogConfig } from '../storage/base/log-config.ts';
+import { testLogConfig } from '../storage/base/log-config.test-support.ts';
 import { LogManager } from '../storage/directories/log-manager.ts';
 import type { LogManagerOptions } from '../storage/directories/log-manager-options.ts';
-import { buildRecords } from '../storage/log/log.test-support.ts';
+import { buildRecords, finishCommit } from '../storage/log/log.test-support.ts';
 import { withSchedulers } from '../storage/schedulers.ts';
 import { SimulatedDisk } from '../system/files/simulated-disk.test-support.ts';
 import type { IsrProposal } from './leader/isr-proposals.ts';
@@ -21,7 +21,7 @@ import { NO_THROTTLE } from './throttle.ts';
 export const TOPIC_ID = '75rX1EzDRSu9_lw7dS6ASg';
 export const OTHER_TOPIC_ID = 'qqqqqqqqSqqqqqqqqqqqqg';
 export const CONFIG: ReplicaConfig = {
-  log: defaultLogConfig,
+  log: testLogConfig,
   minInSyncReplicas: 1,
   throttledLeaders: [],
   throttledFollowers: [],
@@ -69,9 +69,10 @@ export function track<Value>(promise: Promise<Value> | undefined) {
   return tracked;
 }
 
-export function append(partition: Partition, ...values: string[]): void {
+/** Appends a batch, and waits for its write and its fsync. */
+export async function append(partition: Partition, ...values: string[]): Promise<void> {
   assert.ok(partition.append(buildRecords({ values }), { origin: 'client' }, 1).ok);
-  partition.log.writes.writeNow();
+  await finishCommit(partition.log);
 }
 
 export interface LogsOptions extends Partial<LogManagerOptions> {
@@ -87,7 +88,7 @@ export async function openLogs({ disk = new SimulatedDisk({ random: seededRandom
   const clock = new SimulatedClock();
   const { logger, logged } = recordingLogger();
   const logs = new LogManager(
-    { directories: ['/data'], nodeId: 1, configOf: () => defaultLogConfig, ...options },
+    { directories: ['/data'], nodeId: 1, configOf: () => testLogConfig, ...options },
     withSchedulers({ fileSystem: disk.boot(), clock, logger, random: seededRandom(1) }),
   );
   await logs.open();
@@ -149,7 +150,7 @@ export async function startReplicas(options: LogsOptions = {}, dependencies: obj
 /** A disk after a clean shutdown. Each partition has two committed records; the logs of `lost` were removed afterwards. */
 export async function diskWithLogs(count: number, { lost = [] as number[] } = {}): Promise<SimulatedDisk> {
   const { disk, clock, logs, create } = await startReplicas();
-  for (let partition = 0; partition < count; partition++) append(create(partition), 'a', 'b');
+  for (let partition = 0; partition < count; partition++) await append(create(partition), 'a', 'b');
   await Promise.all([logs.close({ brokerEpoch: 5 }), run(clock)]);
   for (const partition of lost) logs.fileSystem.rename(`/data/t-${partition}`, `/t-${partition}`);
   return disk;

@@ -165,7 +165,7 @@ describe('a hosted partition', () => {
     const log = logs.get(idOf(0))!;
     assert.equal(replicas.highWatermarkOf(log), 2, 'the checkpoint keeps the entry of a log that is not hosted yet');
     host(0, { ...LEADER, inSyncReplicas: [1] }, { ...CONFIG, log: { ...CONFIG.log, retentionMs: 5 } });
-    append(replicas.findOpen('t', 0)!, 'c');
+    await append(replicas.findOpen('t', 0)!, 'c');
     assert.deepEqual([replicas.highWatermarkOf(log), log.config.retentionMs], [3, 5]);
     assert.equal(replicas.highWatermarkOf({ ...idOf(0), highWatermark: 9 } as never), 2, 'another log of that name');
   });
@@ -200,7 +200,7 @@ describe('a hosted partition', () => {
 describe('the periodic check of followers', () => {
   it('keeps watching a follower that is behind until it leaves the ISR', async () => {
     const { replicas, clock, proposals, create } = await startReplicas();
-    append(create(0, LEADER), 'a');
+    await append(create(0, LEADER), 'a');
     replicas.checkFollowers({ wasStalled: false });
     assert.equal(proposals.length, 0);
     clock.advance(30_001);
@@ -242,7 +242,7 @@ describe('removing partitions', () => {
 
   it('creates an empty log for a re-added replica, which the pending deletion does not remove', async () => {
     const { replicas, logs, create, assign, updateLogs } = await startReplicas();
-    append(create(0), 'a');
+    await append(create(0), 'a');
     replicas.removePartition(idOf(0));
     assign(0);
     const { log } = replicas.find('t', 0) as Partition;
@@ -253,7 +253,7 @@ describe('removing partitions', () => {
 
   it('clears the metrics of a deleted topic', async () => {
     const { replicas, create } = await startReplicas();
-    append(create(0), 'a', 'b');
+    await append(create(0), 'a', 'b');
     replicas.deleteTopic('other');
     assert.equal(replicas.statistics.topics.get('t')?.recordsIn, 2);
     replicas.deleteTopic('t');

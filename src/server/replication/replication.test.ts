@@ -119,7 +119,7 @@ describe('a follower that does not fetch', () => {
   ] as const) {
     it(`${leaves ? 'leaves' : 'stays in'} the ISR ${condition}`, async () => {
       const broker = await start([partitionRecord(0, [1, 2])], { 'sluice.replica.silence.max.ms': silenceMs });
-      append(broker.partition(), 'a');
+      await append(broker.partition(), 'a');
       broker.seen.stallMs = stallMs;
       await run(broker.clock, CHECK_MS);
       assert.deepEqual(broker.proposedIsrs(), leaves ? [SELF] : []);
@@ -247,7 +247,7 @@ it('the log cleaner treats a replica on an offline broker as not compacted', asy
 describe('a shutdown', () => {
   it('rejects acks=1 writes, and waits until the followers have the earlier ones', async () => {
     const { replication, clock, partition } = await start([partitionRecord(0, [1, 2])]);
-    append(partition(), 'a');
+    await append(partition(), 'a');
     const drained = track(replication.drain(() => false));
     const outcome = partition().append(buildRecords({ values: ['b'] }), { origin: 'client' }, 1);
     await run(clock, 100);

@@ -11,21 +11,21 @@ function watched(onWake?: (replica: TestReplica) => void) {
 }
 
 describe('an idle partition in a watch list', () => {
-  it('is skipped until it changes, and is then woken once', () => {
+  it('is skipped until it changes, and is then woken once', async () => {
     const woken: TestReplica[] = [];
     const { replica, list } = watched((each) => woken.push(each));
     list.rest(replica);
     list.rest(replica);
     assert.equal(list.awake.size, 0);
-    replica.produce();
+    await replica.produce();
     assert.deepEqual([list.awake.has(replica), woken.length], [true, 1]);
   });
 
-  it('is not woken by an append after it is deleted from the list', () => {
+  it('is not woken by an append after it is deleted from the list', async () => {
     const { replica, list } = watched();
     list.rest(replica);
     list.delete(replica);
-    replica.produce();
+    await replica.produce();
     assert.equal(list.awake.size, 0);
   });
 });

@@ -16,7 +16,7 @@ import { systemRandom } from '../../../src/common/base/random.ts';
 import { describeProducers } from '../../../src/common/protocol/apis/describe-producers.ts';
 import { buildBatch } from '../../../src/common/records/builder.ts';
 import { ControlType, controlKey, endTransactionValue } from '../../../src/common/records/control.ts';
-import { defaultLogConfig } from '../../../src/server/storage/base/log-config.ts';
+import { testLogConfig } from '../../../src/server/storage/base/log-config.test-support.ts';
 import type { Log } from '../../../src/server/storage/log/log.ts';
 import { openLog } from '../../../src/server/storage/recovery/open-log.ts';
 import { withSchedulers } from '../../../src/server/storage/schedulers.ts';
@@ -67,7 +67,7 @@ async function writeTransactions(directory: string): Promise<void> {
     logger: silentLogger,
     random: systemRandom,
   });
-  const config = { ...defaultLogConfig, segmentBytes: 400 };
+  const config = { ...testLogConfig, segmentBytes: 400 };
   const log = await openLog({ directory, topic: TOPIC, partition: 0, config, cleanShutdown: true }, dependencies);
   for (const [producerId, ...values] of SCRIPT) append(log, producerId, values);
   await log.close();

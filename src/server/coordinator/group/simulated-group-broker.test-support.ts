@@ -19,7 +19,8 @@ import { applyRecords } from '../../metadata/image-builder.ts';
 import { newRecord } from '../../metadata/records.ts';
 import { Partition } from '../../replication/partition.ts';
 import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
-import { defaultLogConfig, type LogConfig } from '../../storage/base/log-config.ts';
+import { testLogConfig } from '../../storage/base/log-config.test-support.ts';
+import type { LogConfig } from '../../storage/base/log-config.ts';
 import type { Log } from '../../storage/log/log.ts';
 import { createLog, openLog } from '../../storage/recovery/open-log.ts';
 import { withSchedulers } from '../../storage/schedulers.ts';
@@ -70,7 +71,7 @@ export class SimulatedGroupBroker {
       ...options.config,
     };
     this.config = loadBrokerConfig({ overrides });
-    this.#config = { ...defaultLogConfig, compactPolicy: true, deletePolicy: false, ...options.log };
+    this.#config = { ...testLogConfig, compactPolicy: true, deletePolicy: false, ...options.log };
     this.disk = new SimulatedDisk({
       random: seededRandom((options.seed ?? 1) + 1),
       delaysAsync: options.holdsDisk ?? false,
@@ -151,8 +152,10 @@ export class SimulatedGroupBroker {
   /** Advances the clock in small steps and completes everything that a timer starts before the next step. */
   async advance(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= 500) {
-      this.clock.advance(Math.min(500, left));
-      await this.settle();
+      const stepMs = Math.min(500, left);
+      const hasWork = left === ms || (this.clock.nextMs ?? Infinity) <= this.clock.monotonicMs() + stepMs;
+      this.clock.advance(stepMs);
+      if (hasWork) await this.settle();
     }
   }
 

@@ -62,8 +62,9 @@ function setUp(replica = newReplica()) {
 
 describe('a coordinator', () => {
   test('serves the keys of the partitions that it leads, and keeps their state across metadata updates', async () => {
-    const { counter, topics } = setUp();
-    assert.deepEqual([await counter.set('b', 5), await counter.get('b')], ['ok', 5]);
+    const { counter, replica, topics } = setUp();
+    const [reply] = await Promise.all([counter.set('b', 5), replica.settle()]);
+    assert.deepEqual([reply, await counter.get('b')], ['ok', 5]);
     assert.deepEqual([await counter.set('a', 5), await counter.get('a')], ['NOT_COORDINATOR', 'NOT_COORDINATOR']);
     counter.loadPartitions();
     assert.deepEqual([counter.activeStateOf('b').count, counter.activeStateOf('a')], [5, undefined]);

@@ -116,7 +116,7 @@ describe('requests', () => {
     ['marker', 'commit 7', 'KAFKA_STORAGE_ERROR'],
   ]) {
     test(`a ${kind} whose flush fails on a full disk is committed once there is space, and not before`, async () => {
-      const replica = new TestReplica({ config: { flushMessages: 1 }, state: SOLE_LEADER });
+      const replica = new TestReplica({ state: SOLE_LEADER });
       const { shard, clock, write, end, read } = await loaded(replica);
       const reply = kind === 'record' ? write(['a']) : end(true);
       replica.log.writes.writeNow();
@@ -308,7 +308,7 @@ describe('closing', () => {
   });
 
   test('the shard closes if a failed flush takes the log offline', async () => {
-    const { shard, replica, write } = await loaded(new TestReplica({ config: { flushMessages: 1 } }));
+    const { shard, replica, write } = await loaded(new TestReplica());
     const reply = write(['a']);
     replica.log.writes.writeNow();
     replica.failLog();

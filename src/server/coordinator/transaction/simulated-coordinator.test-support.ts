@@ -17,7 +17,7 @@ import { applyRecords } from '../../metadata/image-builder.ts';
 import { type MetadataRecord, newRecord, TRANSACTION_VERSION_FEATURE } from '../../metadata/records.ts';
 import { Partition } from '../../replication/partition.ts';
 import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
-import { defaultLogConfig } from '../../storage/base/log-config.ts';
+import { testLogConfig } from '../../storage/base/log-config.test-support.ts';
 import { createLog } from '../../storage/recovery/open-log.ts';
 import { withSchedulers } from '../../storage/schedulers.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
@@ -62,7 +62,7 @@ export class SimulatedTransactionBroker {
         topic: TRANSACTION_STATE_TOPIC,
         partition: 0,
         topicId: TOPIC_ID,
-        config: { ...defaultLogConfig, compactPolicy: true, deletePolicy: false },
+        config: { ...testLogConfig, compactPolicy: true, deletePolicy: false },
       },
       withSchedulers({ fileSystem, clock: this.clock, logger: silentLogger, random: seededRandom(2) }),
     );

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
+import { UNFLUSHED } from '../../storage/base/log-config.test-support.ts';
 import { compactOnce } from '../../storage/cleaner/compaction.test-support.ts';
 import { partitionsByTopic } from './partitions-by-topic.ts';
 import {
@@ -48,8 +49,9 @@ describe('the transaction coordinator', () => {
   ]) {
     it(`${isFlushed ? 'fsyncs' : 'does not fsync'} the only replica before it acknowledges ${JSON.stringify(options)}`, async () => {
       const broker = await SimulatedTransactionBroker.create();
-      const producer = await broker.begin('t', 0);
       const { log } = broker.partition;
+      log.setConfig({ ...log.config, ...UNFLUSHED });
+      const producer = await broker.begin('t', 0);
       const decisionOffset = log.endOffset;
       const end = broker.coordinator.endTransaction('t', producer, options);
       const outcome = end.then(({ errorCode }) => [errorCode, log.recoveryPoint > decisionOffset]);

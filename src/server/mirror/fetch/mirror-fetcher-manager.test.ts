@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
 import { systemClock } from '../../../common/base/clock.ts';
 import { silentLogger } from '../../../common/base/logging/logger.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
@@ -9,7 +8,13 @@ import type { MirroredTopic } from '../../config/mirrors.ts';
 import { Partition } from '../../replication/partition.ts';
 import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import type { LogConfig, QueueConfig } from '../../storage/base/log-config.ts';
-import { buildRecords, newLog, testDependencies, withDirectory } from '../../storage/log/log.test-support.ts';
+import {
+  buildRecords,
+  finishCommit,
+  newLog,
+  testDependencies,
+  withDirectory,
+} from '../../storage/log/log.test-support.ts';
 import type { MirrorContext, PartitionReport, TopicChange } from '../parts.ts';
 import { FakeSource } from './fake-source.test-support.ts';
 import { readLocal, sealAgain } from './local-log.ts';
@@ -84,7 +89,8 @@ class Site {
     for (let step = 0; ; step++) {
       this.clock.advance(20);
       this.clock.endTurn();
-      await setImmediate();
+      // Simulated time must not pass during a real fsync.
+      await finishCommit(this.partition.log);
       const report = [...this.fetcherManager!.reports('m')][0]!;
       if (Object.entries(expected).every(([key, value]) => report[key as keyof PartitionReport] === value))
         return report;
@@ -340,6 +346,7 @@ describe('the copier', () => {
     source.write(['a'], { transactional: true });
     await site.copy();
     assert.deepEqual([sealAgain(site.partition), sealAgain(site.partition)], [false, true]);
+    await finishCommit(site.partition.log);
     assert.equal(site.partition.lastStableOffset, 2);
   });
 

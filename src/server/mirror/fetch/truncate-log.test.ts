@@ -9,7 +9,8 @@ import { Partition } from '../../replication/partition.ts';
 import { releaseAll } from '../../replication/reads/fetch-partitions.ts';
 import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import { topicPolicy } from '../../state/topic-policy.ts';
-import { defaultLogConfig } from '../../storage/base/log-config.ts';
+import { testLogConfig } from '../../storage/base/log-config.test-support.ts';
+import { finishCommit } from '../../storage/log/log.test-support.ts';
 import { createLog } from '../../storage/recovery/open-log.ts';
 import { withSchedulers } from '../../storage/schedulers.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
@@ -21,29 +22,29 @@ const NEXT_STATE = { ...STATE, leaderEpoch: 4, partitionEpoch: 8 };
 const { signal } = new AbortController();
 
 /** Both replicas have five records of epoch 3. */
-function leader(): Partition {
+async function leader(): Promise<Partition> {
   const random = seededRandom(1);
   const { clock } = SOLE_REPLICA;
   const log = createLog(
-    { ...NAME, directory: '/t-0', config: { ...defaultLogConfig, policy: { mirrorId: 'm' } } },
+    { ...NAME, directory: '/t-0', config: { ...testLogConfig, policy: { mirrorId: 'm' } } },
     withSchedulers({ fileSystem: new SimulatedDisk({ random }).boot(), clock, logger: silentLogger, random }),
   );
   const partition = new Partition({ ...NAME, log, brokerId: 1, state: STATE, minInSyncReplicas: 2 }, SOLE_REPLICA);
-  for (let count = 0; count < 5; count++) assert.ok(copy(partition).ok);
+  for (let count = 0; count < 5; count++) assert.ok((await copy(partition)).ok);
   assert.equal(partition.imported.isSettled, false);
   followerFetches(partition, 5, 3);
   assert.ok(partition.imported.isSettled);
   return partition;
 }
 
-function copy(partition: Partition, id: { mirrorId: string } | { restoreId: string } = { mirrorId: 'm' }) {
+async function copy(partition: Partition, id: { mirrorId: string } | { restoreId: string } = { mirrorId: 'm' }) {
   const baseOffset = partition.log.nextOffset;
   const records = [{ key: null, value: Buffer.from('v'), timestamp: 1_700_000_000_000 }];
   const outcome = partition.imported.restore(buildBatch({ baseOffset, records }), {
     ...id,
     previousEndOffset: baseOffset,
   });
-  partition.log.writes.writeNow();
+  await finishCommit(partition.log);
   return outcome;
 }
 
@@ -58,9 +59,9 @@ function followerFetches(partition: Partition, offset: number, lastFetchedEpoch:
   return result;
 }
 
-test('neither a restore nor another mirror appends to a mirrored partition', () => {
+test('neither a restore nor another mirror appends to a mirrored partition', async () => {
   for (const id of [{ restoreId: 'm' }, { mirrorId: 'other' }]) {
-    const outcome = copy(leader(), id);
+    const outcome = await copy(await leader(), id);
     assert.equal(outcome.ok || outcome.errorCode, ErrorCode.POLICY_VIOLATION);
   }
 });
@@ -71,7 +72,7 @@ for (const [start, cut] of [
   [4, 2],
 ] as const) {
   test(`a log starting at ${start} is truncated to ${cut}, and isSettled becomes true once the follower has truncated`, async () => {
-    const partition = leader();
+    const partition = await leader();
     partition.log.maintenance.advanceStartOffset(start);
     partition.update(NEXT_STATE);
     await truncateLog(partition, cut, signal);
@@ -82,7 +83,7 @@ for (const [start, cut] of [
     followerFetches(partition, cut, 3);
     assert.ok(partition.imported.isSettled);
 
-    for (let count = 0; count < 6; count++) assert.ok(copy(partition).ok);
+    for (let count = 0; count < 6; count++) assert.ok((await copy(partition)).ok);
     assert.equal(partition.highWatermark, cut);
     assert.equal(followerFetches(partition, 5, 3).divergingEpoch?.endOffset, cut, 'a replica that was away');
   });
@@ -90,7 +91,7 @@ for (const [start, cut] of [
 
 /** The topic is promoted after the truncation, while broker 2 is out of sync. */
 async function promotedAfterCut(cut: number, compactPolicy: boolean): Promise<Partition> {
-  const partition = leader();
+  const partition = await leader();
   partition.update(NEXT_STATE);
   await truncateLog(partition, cut, signal);
   partition.update({ ...NEXT_STATE, partitionEpoch: 9, inSyncReplicas: [1] });
@@ -124,7 +125,7 @@ test('truncation is rejected in an epoch that has records, with too few replicas
     [{ ...NEXT_STATE, inSyncReplicas: [1] }, 'NOT_ENOUGH_REPLICAS'],
     [{ ...NEXT_STATE, leader: 2 }, 'NOT_LEADER_OR_FOLLOWER'],
   ] as const) {
-    const partition = leader();
+    const partition = await leader();
     partition.update(state);
     await assert.rejects(truncateLog(partition, 2, signal), { code });
     assert.equal(partition.log.endOffset, 5);

@@ -7,7 +7,6 @@ import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
-import { withDirectory } from '../../storage/log/log.test-support.ts';
 import { rejectAppend } from '../../storage/record-work/prepare-append.ts';
 import { TestQuota } from '../byte-quota.test-support.ts';
 import { AcknowledgeType } from '../group-partition/acknowledgement-batches.ts';
@@ -74,15 +73,8 @@ function withQueue(
   settings: Partial<ShareGroupSettings> & { readonly partitions?: number },
   run: (queue: Queue) => Promise<void>,
 ): Promise<void> {
-  return withDirectory(async (directory) => {
-    const queue = new Queue(directory, settings, settings.partitions ?? 1, { queue: QUEUE });
-    // The thread pool does not follow the simulated clock.
-    for (const { log } of queue.sources) {
-      log.flush = async () => undefined;
-      log.reader.warm = () => undefined;
-    }
-    await run(queue).finally(() => queue.close());
-  });
+  const queue = new Queue(settings, settings.partitions ?? 1, { queue: QUEUE });
+  return run(queue).finally(() => queue.close());
 }
 
 describe('a group that has not fetched yet', () => {

@@ -1,6 +1,7 @@
-/** A ledger over a real log, with simulated time and share state in memory. */
+/** A ledger over a real log, with a simulated disk and clock, and share state in memory. */
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
+import { seededRandom } from '../../../common/base/random.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { recordingLogger } from '../../../common/network/loopback.test-support.ts';
 import { JobState } from '../../../common/protocol/apis/sluice-jobs.ts';
@@ -12,7 +13,8 @@ import type { StoredShareState } from '../../coordinator/share/share-state-store
 import { Partition } from '../../replication/partition.ts';
 import { SOLE_REPLICA } from '../../replication/sole-replica.test-support.ts';
 import type { LogConfig, QueueConfig } from '../../storage/base/log-config.ts';
-import { newLog, testDependencies, withDirectory } from '../../storage/log/log.test-support.ts';
+import { newLog, testDependencies } from '../../storage/log/log.test-support.ts';
+import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
 import { TestQuota } from '../byte-quota.test-support.ts';
 import { visitBatches } from '../delay/visit-batches.ts';
 import { addJobs } from './add-jobs.ts';
@@ -26,17 +28,15 @@ type Options = Partial<Omit<LogConfig, 'queue'> & QueueConfig>;
 const LIMITS: QueueConfig = { keepIdsMs: 0, keepFinishedMs: 3_600_000, keepFinishedJobs: 100_000, maxJobs: 5_000_000 };
 const VALUE = Buffer.alloc(200);
 
-export function withLedger(options: Options, run: (queue: TestLedger) => Promise<void>): Promise<void> {
-  return withDirectory(async (directory) => {
-    const queue = new TestLedger(directory, options);
-    try {
-      await queue.reload();
-      await run(queue);
-    } finally {
-      queue.ledgers.close();
-      await queue.settle(queue.source.log.close());
-    }
-  });
+export async function withLedger(options: Options, run: (queue: TestLedger) => Promise<void>): Promise<void> {
+  const queue = new TestLedger(options);
+  try {
+    await queue.reload();
+    await run(queue);
+  } finally {
+    queue.ledgers.close();
+    await queue.settle(queue.source.log.close());
+  }
 }
 
 export class TestLedger {
@@ -60,10 +60,11 @@ export class TestLedger {
   /** The epoch of the leader that wrote the share state. */
   shareLeaderEpoch = 0;
 
-  constructor(directory: string, options: Options) {
+  constructor(options: Options) {
     const { clock } = this;
     const config = { ...options, queue: { ...LIMITS, ...options }, policy: { retentionHolds: ['jobs'] } };
-    const log = newLog(`${directory}/t-0`, config, { ...testDependencies({ clock }), diskSpace: this.disk });
+    const fileSystem = new SimulatedDisk({ random: seededRandom(1) }).boot();
+    const log = newLog('/t-0', config, { ...testDependencies({ fileSystem, clock }), diskSpace: this.disk });
     const state = { leader: 1, leaderEpoch: 0, partitionEpoch: 0, replicas: [1], inSyncReplicas: [1] };
     this.source = new Partition(
       { topicId: log.topicId!, log, brokerId: 1, state, minInSyncReplicas: 1 },

@@ -9,7 +9,6 @@ import { DELIVER_AT_HEADER } from '../../../common/records/delivery-time.ts';
 import { buildMarker } from '../../../common/records/transaction-marker.ts';
 import type { ShareGroupSettings } from '../../config/share-group-settings.ts';
 import type { LogConfig } from '../../storage/base/log-config.ts';
-import { withDirectory } from '../../storage/log/log.test-support.ts';
 import { passedOverIn } from '../delay/delayed-records.ts';
 import { visitBatches } from '../delay/visit-batches.ts';
 import { AcknowledgeType } from '../group-partition/acknowledgement-batches.ts';
@@ -27,10 +26,8 @@ function withQueue(
   settings: Partial<ShareGroupSettings> & { readonly partitions?: number; readonly log?: Partial<LogConfig> },
   run: (queue: TestQueue) => Promise<void>,
 ): Promise<void> {
-  return withDirectory(async (directory) => {
-    const queue = new TestQueue(directory, settings, settings.partitions ?? 1, settings.log ?? {});
-    await run(queue).finally(() => queue.close());
-  });
+  const queue = new TestQueue(settings, settings.partitions ?? 1, settings.log ?? {});
+  return run(queue).finally(() => queue.close());
 }
 
 describe('record acquisition', () => {
@@ -64,6 +61,7 @@ describe('record acquisition', () => {
       await queue.settle();
       assert.deepEqual(valuesOf(await waits[1]!), ['small']);
       queue.add(['late']);
+      await queue.settle();
       await queue.advance(500);
       assert.deepEqual(valuesOf(await waits[0]!), ['late']);
     }));

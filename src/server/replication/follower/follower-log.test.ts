@@ -6,7 +6,7 @@ import { atDepth, fc } from '../../../common/base/random-tests.test-support.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
-import { defaultLogConfig } from '../../storage/base/log-config.ts';
+import { testLogConfig } from '../../storage/base/log-config.test-support.ts';
 import { Log } from '../../storage/log/log.ts';
 import { rejectAppend } from '../../storage/record-work/prepare-append.ts';
 import { createLog } from '../../storage/recovery/open-log.ts';
@@ -38,7 +38,7 @@ afterEach(() => {
 
 function newLog(epochs: readonly number[] = []): Log {
   const log = createLog(
-    { directory: `/data/t-${count++}`, topic: 't', partition: 0, config: { ...defaultLogConfig, segmentBytes: 300 } },
+    { directory: `/data/t-${count++}`, topic: 't', partition: 0, config: { ...testLogConfig, segmentBytes: 300 } },
     withSchedulers({ fileSystem, clock: new SimulatedClock(), logger: silentLogger, random: seededRandom(1) }),
   );
   logs.push(log);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { defaultLogConfig } from '../../storage/base/log-config.ts';
+import { testLogConfig } from '../../storage/base/log-config.test-support.ts';
 import { nextStep } from './next-step.ts';
 
 /** Every log has the offsets 10 to 19, unless its row says otherwise. */
 const PLAIN = {
-  config: defaultLogConfig,
+  config: testLogConfig,
   size: 1000,
   startOffset: 10,
   endOffset: 20,
@@ -16,7 +16,7 @@ const PLAIN = {
 };
 const COMPACTED = { compactedTo: 15 };
 const FULL = { highWatermark: 18, hasSpaceToSave: () => false };
-const QUEUE = { config: { ...defaultLogConfig, queue: {} } };
+const QUEUE = { config: { ...testLogConfig, queue: {} } };
 
 const diverged = (offset, startOffset = 0) => ({ kind: 'diverged', offset, startOffset });
 const outOfRange = (startOffset, endOffset) => ({ kind: 'outOfRange', startOffset, endOffset });

@@ -6,7 +6,8 @@ import type { LogFields, Logger } from '../../../common/base/logging/logger.ts';
 import { seededRandom } from '../../../common/base/random.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
-import { defaultLogConfig } from '../../storage/base/log-config.ts';
+import { testLogConfig } from '../../storage/base/log-config.test-support.ts';
+import { preload } from '../../storage/log/log.test-support.ts';
 import { Log } from '../../storage/log/log.ts';
 import { createLog } from '../../storage/recovery/open-log.ts';
 import { withSchedulers } from '../../storage/schedulers.ts';
@@ -45,7 +46,8 @@ export class ReplicaHost {
   partition({ epochs = [], disk = '/a', minInSyncReplicas = 1, config, ...state }: PartitionSpec = {}): Partition {
     const log = this.log(this.#partitionCount++, disk);
     log.setConfig({ ...log.config, ...config });
-    for (const leaderEpoch of epochs) log.appender.appendAsFollower(batch(log.endOffset, { leaderEpoch }));
+    const batches = epochs.map((leaderEpoch, offset) => batch(offset, { leaderEpoch }));
+    preload(log, batches);
     const initial = { leader: 2, leaderEpoch: EPOCH, partitionEpoch: 0, replicas: [1, 2, 3], inSyncReplicas: [1, 2] };
     const brokers = { localBrokerEpoch: () => 10, epochOf: () => this.peerEpoch, isActive: () => true };
     return new Partition(
@@ -56,7 +58,7 @@ export class ReplicaHost {
 
   log(partition: number, disk: string): Log {
     return createLog(
-      { directory: `${disk}/t-${partition}`, topic: 't', partition, config: defaultLogConfig },
+      { directory: `${disk}/t-${partition}`, topic: 't', partition, config: testLogConfig },
       withSchedulers({
         fileSystem: this.#fileSystem,
         clock: this.clock,

@@ -86,18 +86,18 @@ describe('an ISR expansion', () => {
     );
   });
 
-  it('below min.insync.replicas requires reaching a recent log end offset, not just the frozen high watermark', () => {
-    const joinsAfter = (delayMs: number): boolean => {
+  it('below min.insync.replicas requires reaching a recent log end offset, not just the frozen high watermark', async () => {
+    const joinsAfter = async (delayMs: number): Promise<boolean> => {
       const { replica } = leaderOfThree({ inSyncReplicas: [1] }, { minInSyncReplicas: 2 });
       for (const offset of [0, 1]) {
         assert.deepEqual(replica.proposedIsrs, []);
-        replica.produce(oneRecord(), { acks: 1 });
+        await replica.produce(oneRecord(), { acks: 1 });
         replica.clock.advance(delayMs);
         replica.followerFetch(offset);
       }
       return replica.proposals.length === 1;
     };
-    assert.deepEqual([SILENCE_MAX_MS, SILENCE_MAX_MS + 1].map(joinsAfter), [true, false]);
+    assert.deepEqual(await Promise.all([SILENCE_MAX_MS, SILENCE_MAX_MS + 1].map(joinsAfter)), [true, false]);
   });
 
   for (const [response, outcome, isPending] of [

@@ -40,10 +40,10 @@ describe('a leader that followers cannot reach', () => {
     assert.deepEqual(successors(replica), []);
   });
 
-  it('keeps leading if an eligible replica would lack acks=1 writes', () => {
+  it('keeps leading if an eligible replica would lack acks=1 writes', async () => {
     const replica = leaderOfThree({}, { minInSyncReplicas: 2 });
     replica.update({ inSyncReplicas: [1], eligibleLeaderReplicas: [2] });
-    replica.produce(oneRecord(), { acks: 1 });
+    await replica.produce(oneRecord(), { acks: 1 });
     assert.deepEqual(successors(replica), []);
   });
 
@@ -85,43 +85,44 @@ describe('a handover', () => {
 
 describe('a leader that shuts down', () => {
   /** Three acks=1 records, of which broker 2 has two and broker 3 has none. */
-  function withUnreplicatedRecords(state = {}, environment = {}): TestReplica {
+  async function withUnreplicatedRecords(state = {}, environment = {}): Promise<TestReplica> {
     const replica = leaderOfThree(state, { environment });
-    for (let count = 0; count < 3; count++) replica.produce(oneRecord(), { acks: 1 });
+    for (let count = 0; count < 3; count++) await replica.produce(oneRecord(), { acks: 1 });
     replica.followerFetch(2);
     return replica;
   }
 
-  it('reports as unreplicated the records that the furthest-behind unfenced, electable replica lacks', () => {
-    const unreplicated = (state) => withUnreplicatedRecords(state).commits.unreplicatedRecords;
-    assert.equal(unreplicated({}), 3);
-    assert.equal(unreplicated({ inSyncReplicas: [1, 2] }), 1);
-    const replica = withUnreplicatedRecords({ inSyncReplicas: [1, 2], eligibleLeaderReplicas: [3] });
+  it('reports as unreplicated the records that the furthest-behind unfenced, electable replica lacks', async () => {
+    const unreplicated = async (state) => (await withUnreplicatedRecords(state)).commits.unreplicatedRecords;
+    assert.equal(await unreplicated({}), 3);
+    assert.equal(await unreplicated({ inSyncReplicas: [1, 2] }), 1);
+    const replica = await withUnreplicatedRecords({ inSyncReplicas: [1, 2], eligibleLeaderReplicas: [3] });
     replica.fencedBrokers.add(2);
     assert.equal(replica.commits.unreplicatedRecords, 1, 'an eligible replica has the committed records');
     replica.fencedBrokers.add(3);
     assert.equal(replica.commits.unreplicatedRecords, 0);
   });
 
-  it('does not wait for a follower that cannot be elected', () => {
+  it('does not wait for a follower that cannot be elected', async () => {
     const state = { inSyncReplicas: [1], eligibleLeaderReplicas: [2] };
     const replica = leaderOfThree(state, { minInSyncReplicas: 2 });
-    replica.produce(oneRecord(), { acks: 1 });
+    await replica.produce(oneRecord(), { acks: 1 });
     assert.equal(replica.commits.unreplicatedRecords, 1);
     replica.update({ eligibleLeaderReplicas: [] });
     assert.equal(replica.commits.unreplicatedRecords, 0);
   });
 
-  it('adds a follower to the ISR only if it has all acks=1 records', () => {
-    const joins = (isDraining: boolean | undefined, offset: number): boolean => {
+  it('adds a follower to the ISR only if it has all acks=1 records', async () => {
+    const joins = async (isDraining: boolean | undefined, offset: number): Promise<boolean> => {
       const environment = {};
       let hasBegun = false;
       if (isDraining !== undefined) environment.isDraining = () => isDraining && hasBegun;
-      const replica = withUnreplicatedRecords({ inSyncReplicas: [1, 2] }, environment);
+      const replica = await withUnreplicatedRecords({ inSyncReplicas: [1, 2] }, environment);
       hasBegun = true;
       replica.followerFetch(offset, { brokerId: 3 });
       return replica.proposals.length === 1;
     };
-    assert.deepEqual([joins(true, 2), joins(true, 3), joins(false, 2), joins(undefined, 2)], [false, true, true, true]);
+    const outcomes = await Promise.all([joins(true, 2), joins(true, 3), joins(false, 2), joins(undefined, 2)]);
+    assert.deepEqual(outcomes, [false, true, true, true]);
   });
 });

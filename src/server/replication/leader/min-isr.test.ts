@@ -7,10 +7,10 @@ const { NONE, NOT_ENOUGH_REPLICAS } = ErrorCode;
 const GROWING = { replicas: [1, 2, 3], addingReplicas: [2, 3], inSyncReplicas: [1] };
 
 describe('the derived minimum ISR', () => {
-  it('is 2 from three replicas on', () => {
-    const outcomes = [[1], [1, 2], [1, 2, 3], [1, 2, 3, 4, 5]].map((replicas) => {
+  it('is 2 from three replicas on', async () => {
+    const outcomes = await Array.fromAsync([[1], [1, 2], [1, 2, 3], [1, 2, 3, 4, 5]], async (replicas) => {
       const replica = new TestReplica({ minInSyncReplicas: 'derived', state: { replicas, inSyncReplicas: [1] } });
-      return [replica.commits.effectiveMinIsr, errorOf(replica.produce())];
+      return [replica.commits.effectiveMinIsr, errorOf(await replica.produce())];
     });
     assert.deepEqual(outcomes, [
       [1, NONE],
@@ -29,10 +29,10 @@ describe('the derived minimum ISR', () => {
     assert.equal(replica.commits.effectiveMinIsr, 2);
   });
 
-  it('returns to 1 with the second replica, which commits the waiting records', () => {
+  it('returns to 1 with the second replica, which commits the waiting records', async () => {
     const state = { replicas: [1, 2, 3], inSyncReplicas: [1] };
     const replica = new TestReplica({ minInSyncReplicas: 'derived', state });
-    replica.produce(undefined, { acks: 1 });
+    await replica.produce(undefined, { acks: 1 });
     assert.equal(replica.partition.highWatermark, 0);
     replica.update({ replicas: [1, 2] });
     assert.equal(replica.partition.highWatermark, 1);
@@ -40,31 +40,31 @@ describe('the derived minimum ISR', () => {
 });
 
 describe('a replica that is being added', () => {
-  it('does not count while it copies the log, or while its addition to the ISR is pending', () => {
+  it('does not count while it copies the log, or while its addition to the ISR is pending', async () => {
     const replica = new TestReplica({ minInSyncReplicas: 2, state: GROWING });
-    assert.deepEqual([errorOf(replica.produce()), replica.partition.highWatermark], [NONE, 1]);
+    assert.deepEqual([errorOf(await replica.produce()), replica.partition.highWatermark], [NONE, 1]);
     replica.followerFetch(1);
-    assert.deepEqual([replica.proposedIsrs, errorOf(replica.produce())], [[[1, 2]], NONE]);
+    assert.deepEqual([replica.proposedIsrs, errorOf(await replica.produce())], [[[1, 2]], NONE]);
     assert.equal(replica.partition.highWatermark, 1, 'the record waits for the replica that may be in sync');
   });
 
-  it('still counts after it has left the ISR, although the leader has not heard that it is eligible', () => {
+  it('still counts after it has left the ISR, although the leader has not heard that it is eligible', async () => {
     const replica = new TestReplica({ minInSyncReplicas: 2, state: GROWING });
     replica.followerFetch(0);
     replica.commitProposal();
-    replica.produce();
+    await replica.produce();
     replica.clock.advance(LAG_TIME_MAX_MS + 1);
     replica.commits.checkFollowers();
     replica.commitProposal();
     assert.deepEqual(replica.partition.state.inSyncReplicas, [1]);
-    assert.deepEqual([errorOf(replica.produce()), replica.partition.highWatermark], [NOT_ENOUGH_REPLICAS, 0]);
+    assert.deepEqual([errorOf(await replica.produce()), replica.partition.highWatermark], [NOT_ENOUGH_REPLICAS, 0]);
     replica.update({ replicas: [1], addingReplicas: [] });
-    assert.deepEqual([errorOf(replica.produce()), replica.partition.highWatermark], [NONE, 2]);
+    assert.deepEqual([errorOf(await replica.produce()), replica.partition.highWatermark], [NONE, 2]);
   });
 
-  it('counts if it is an eligible leader replica, even for a leader that never saw it in sync', () => {
+  it('counts if it is an eligible leader replica, even for a leader that never saw it in sync', async () => {
     const state = { ...GROWING, eligibleLeaderReplicas: [2] };
-    assert.equal(errorOf(new TestReplica({ minInSyncReplicas: 2, state }).produce()), NOT_ENOUGH_REPLICAS);
+    assert.equal(errorOf(await new TestReplica({ minInSyncReplicas: 2, state }).produce()), NOT_ENOUGH_REPLICAS);
     const replica = new TestReplica({ minInSyncReplicas: 3, state: GROWING });
     replica.update(state);
     assert.equal(replica.commits.effectiveMinIsr, 2);

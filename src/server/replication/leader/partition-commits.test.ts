@@ -22,27 +22,28 @@ function caughtUp(setup = {}): TestReplica {
 }
 
 describe('the high watermark of a leader', () => {
-  it('is frozen below min.insync.replicas, and moves when the limit is lowered', () => {
+  it('is frozen below min.insync.replicas, and moves when the limit is lowered', async () => {
     const replica = new TestReplica({ state: { inSyncReplicas: [1] }, minInSyncReplicas: 3 });
     const { commits, partition } = replica;
-    replica.produce(oneRecord(), { acks: 1 });
+    await replica.produce(oneRecord(), { acks: 1 });
     assert.deepEqual([commits.effectiveMinIsr, commits.isUnderMinIsr, partition.highWatermark], [2, true, 0]);
     commits.setMinInSyncReplicas(1);
     assert.deepEqual([commits.effectiveMinIsr, commits.isUnderMinIsr, partition.highWatermark], [1, false, 1]);
   });
 
   it('waits for the flush that flush.messages requires', async () => {
-    const replica = new TestReplica({ state: SOLE_LEADER, config: { flushMessages: 1 } });
-    replica.produce();
+    const replica = new TestReplica({ state: SOLE_LEADER });
+    replica.stage();
+    replica.log.writes.writeNow();
     assert.equal(replica.partition.highWatermark, 0);
     await replica.settle();
     assert.equal(replica.partition.highWatermark, 1);
   });
 
-  it("follows the acknowledgements of a stream, and a late one marks the follower's broker as busy", () => {
+  it("follows the acknowledgements of a stream, and a late one marks the follower's broker as busy", async () => {
     const replica = caughtUp();
-    const acknowledge = (endOffset: number) => {
-      replica.produce();
+    const acknowledge = async (endOffset: number) => {
+      await replica.produce();
       replica.commits.recordAcknowledgement(
         replica.partition.leadership!.follower(2)!,
         endOffset,
@@ -51,9 +52,9 @@ describe('the high watermark of a leader', () => {
       );
       return [replica.partition.highWatermark, replica.busyFollowers.lastBusyMs(2)];
     };
-    assert.deepEqual(acknowledge(4), [4, -Infinity]);
+    assert.deepEqual(await acknowledge(4), [4, -Infinity]);
     replica.clock.advance(1500);
-    assert.deepEqual(acknowledge(5), [5, 1500]);
+    assert.deepEqual(await acknowledge(5), [5, 1500]);
   });
 
   it('ignores the position of a broker that is not a follower', () => {
@@ -66,17 +67,17 @@ describe('the high watermark of a leader', () => {
 });
 
 describe('waiting fetches', () => {
-  it('are woken with the number of newly readable bytes, or Infinity if it is unknown', () => {
+  it('are woken with the number of newly readable bytes, or Infinity if it is unknown', async () => {
     const replica = caughtUp();
     const [consumer, follower] = [replica.wakeUps(), replica.wakeUps({ uncommitted: true })];
-    replica.produce();
-    replica.produce();
+    await replica.produce();
+    await replica.produce();
     assert.deepEqual([consumer, follower], [[], [ONE_RECORD_BYTES, ONE_RECORD_BYTES]]);
     replica.followerFetch(5);
     replica.commits.advance();
     assert.deepEqual(consumer.splice(0), [2 * ONE_RECORD_BYTES]);
-    replica.produce();
-    replica.produce();
+    await replica.produce();
+    await replica.produce();
     replica.followerFetch(6);
     replica.followerFetch(7);
     assert.deepEqual(consumer, [Infinity, 2 * ONE_RECORD_BYTES]);
@@ -89,21 +90,21 @@ describe('waiting fetches', () => {
     assert.deepEqual(consumer, [Infinity]);
   });
 
-  it('read again when a transaction ends, because its earlier records become readable', () => {
+  it('read again when a transaction ends, because its earlier records become readable', async () => {
     const replica = caughtUp({ state: SOLE_LEADER });
     const consumer = replica.wakeUps();
     const transactional = oneRecord({ producerId: 7, producerEpoch: 0, baseSequence: 0, transactional: true });
-    replica.produce(transactional, { origin: 'coordinator' });
-    replica.produce();
-    replica.produce(marker(7), { origin: 'coordinator' });
+    await replica.produce(transactional, { origin: 'coordinator' });
+    await replica.produce();
+    await replica.produce(marker(7), { origin: 'coordinator' });
     assert.deepEqual(consumer, [ONE_RECORD_BYTES, ONE_RECORD_BYTES, Infinity]);
   });
 });
 
 describe('the response to a producer', () => {
-  it('with acks=1 succeeds once the records are written, and fails if they are dropped or the partition is removed first', () => {
+  it('with acks=1 succeeds once the records are written, and fails if they are dropped or the partition is removed first', async () => {
     const replica = new TestReplica();
-    replica.produce();
+    await replica.produce();
     replica.stage();
     const outcomes = () => [1, 2, 3].map((offset) => replica.commits.writeOutcome(offset));
     assert.deepEqual(outcomes(), [NONE, undefined, KAFKA_STORAGE_ERROR]);
@@ -126,11 +127,11 @@ describe('the response to a producer', () => {
     assert.equal(commits.commitOutcome(3), KAFKA_STORAGE_ERROR);
   });
 
-  it('is not sent for a wait that was cancelled', () => {
+  it('is not sent for a wait that was cancelled', async () => {
     const replica = new TestReplica();
     const wait = { requiredOffset: 1, settle: () => assert.fail('the wait was cancelled') };
     replica.commits.stopAwaiting(wait);
-    replica.produce();
+    await replica.produce();
     replica.commits.awaitCommit(wait);
     replica.commits.stopAwaiting(wait);
     const other = replica.waitFor('awaitCommit', 1);
@@ -177,8 +178,9 @@ describe('the periodic follower check', () => {
     const lagging = (state = {}) => new TestReplica({ state, recordEpochs: [1] });
     const failed = lagging();
     failed.failLog();
-    const unflushed = new TestReplica({ state: SOLE_LEADER, config: { flushMessages: 1 } });
-    unflushed.produce();
+    const unflushed = new TestReplica({ state: SOLE_LEADER });
+    unflushed.stage();
+    unflushed.log.writes.writeNow();
     assert.deepEqual(
       [lagging(), caughtUp(), unflushed, lagging({ leader: 2 }), failed].map(({ commits }) => commits.checkFollowers()),
       [true, false, false, false, false],
@@ -194,10 +196,10 @@ describe('the periodic follower check', () => {
     assert.deepEqual(replica.proposedIsrs, [[1]]);
   });
 
-  it('stops waiting for a follower that was about to join and has fallen behind', () => {
+  it('stops waiting for a follower that was about to join and has fallen behind', async () => {
     const replica = caughtUp({ state: { inSyncReplicas: [1] } });
     replica.proposals[0]!.settle({ errorCode: ErrorCode.INELIGIBLE_REPLICA });
-    replica.produce();
+    await replica.produce();
     replica.clock.advance(LAG_TIME_MAX_MS + 1);
     assert.equal(replica.partition.highWatermark, 3);
     replica.commits.checkFollowers();

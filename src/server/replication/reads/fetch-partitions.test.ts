@@ -7,7 +7,8 @@ import { seededRandom } from '../../../common/base/random.ts';
 import { IoBatch } from '../../../common/base/scheduling/io-batch.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
-import { defaultLogConfig } from '../../storage/base/log-config.ts';
+import { testLogConfig } from '../../storage/base/log-config.test-support.ts';
+import { finishCommit } from '../../storage/log/log.test-support.ts';
 import { createLog } from '../../storage/recovery/open-log.ts';
 import { withSchedulers } from '../../storage/schedulers.ts';
 import { disk } from '../../system/files/disk.ts';
@@ -31,20 +32,20 @@ let count = 0;
 function partition(): Partition {
   const topic = `t${count++}`;
   const log = createLog(
-    { directory: `${directory}/${topic}-0`, topic, partition: 0, config: defaultLogConfig, topicId: TOPIC_ID },
+    { directory: `${directory}/${topic}-0`, topic, partition: 0, config: testLogConfig, topicId: TOPIC_ID },
     withSchedulers({ fileSystem: disk, clock: systemClock, logger: silentLogger, random: seededRandom(1) }),
   );
   const state = { leader: 1, leaderEpoch: 3, partitionEpoch: 5, replicas: [1], inSyncReplicas: [1] };
   return new Partition({ topicId: TOPIC_ID, log, brokerId: 1, state, minInSyncReplicas: 1 }, SOLE_REPLICA);
 }
 
-function append(target: Partition, values: number, acks = 1): number {
+async function append(target: Partition, values: number, acks = 1): Promise<number> {
   const value = Buffer.from('v'.repeat(100));
   const records = Array.from({ length: values }, () => ({ key: null, value, timestamp: Date.now() }));
   const bytes = buildBatch({ records });
   const outcome = target.append(bytes, { origin: 'client' }, acks);
-  target.log.writes.writeNow();
   assert.equal(outcome.ok, true);
+  await finishCommit(target.log);
   return bytes.length;
 }
 
@@ -92,7 +93,7 @@ async function fetch(fetches: readonly TestFetch[], params: Partial<FetchParams>
 describe('a fetch', () => {
   it('returns available records immediately', async () => {
     const one = partition();
-    const bytes = append(one, 3);
+    const bytes = await append(one, 3);
     const { results } = await fetch([at(one)], { maxWaitMs: 5_000 });
     assert.equal(results[0]!.records?.length, bytes);
     assert.equal(results[0]!.highWatermark, 3);
@@ -102,8 +103,8 @@ describe('a fetch', () => {
     const [one, two] = [partition(), partition()];
     const fetches = Array.from({ length: 100 }, (_, index) => at(index % 2 === 0 ? one : two));
     await fetch(fetches);
-    const bytes = append(one, 100);
-    append(two, 100);
+    const bytes = await append(one, 100);
+    await append(two, 100);
     const records = (await fetch(fetches)).results.map((result) => result.records!);
     assert.ok(records.every(({ length }) => length === bytes));
     assert.equal(records.filter((part) => !isFileRegion(part)).length, Math.ceil((64 * 1024) / bytes));
@@ -141,8 +142,8 @@ describe('a fetch', () => {
 
   it('returns a single batch that exceeds all limits', async () => {
     const [one, two] = [partition(), partition()];
-    const bytes = append(one, 50);
-    append(two, 50);
+    const bytes = await append(one, 50);
+    await append(two, 50);
     const { results } = await fetch([at(one, 0, 10), at(two, 0, 10)], { maxBytes: 10 });
     assert.equal(results[0]!.records?.length, bytes);
     assert.equal(results[1]!.records, undefined);
@@ -150,7 +151,7 @@ describe('a fetch', () => {
 
   it('fails for a stale or unknown leader epoch and for an offset out of range', async () => {
     const one = partition();
-    append(one, 2);
+    await append(one, 2);
     const stale = await fetch([{ ...at(one), currentLeaderEpoch: 2 }]);
     const future = await fetch([{ ...at(one), currentLeaderEpoch: 4 }]);
     const beyond = await fetch([at(one, 3)]);
@@ -187,7 +188,7 @@ describe('a fetch', () => {
 });
 
 describe('a partition', () => {
-  it('rejects acks=all if fewer than min.insync.replicas are in sync', () => {
+  it('rejects acks=all if fewer than min.insync.replicas are in sync', async () => {
     const one = partition();
     one.commits.setMinInSyncReplicas(2);
     const bytes = buildBatch({ records: [{ key: null, value: Buffer.from('v'), timestamp: Date.now() }] });
@@ -196,7 +197,7 @@ describe('a partition', () => {
     one.update({ leader: 1, leaderEpoch: 3, partitionEpoch: 6, replicas: [1, 2], inSyncReplicas: [1] });
     const outcome = one.append(bytes, { origin: 'client' }, -1);
     assert.equal(!outcome.ok && outcome.errorCode, ErrorCode.NOT_ENOUGH_REPLICAS);
-    append(one, 1, 1);
+    await append(one, 1, 1);
   });
 
   it('returns NOT_ENOUGH_REPLICAS_AFTER_APPEND for a duplicate batch if too few replicas are in sync', () => {
@@ -239,7 +240,7 @@ describe('a partition', () => {
   it('deletes records only below the high watermark', async () => {
     const one = partition();
     one.log.hosting.listeners.writeStartOffset = async () => true;
-    append(one, 5);
+    await append(one, 5);
     assert.deepEqual(await one.commits.deleteRecords(3, 0), { errorCode: ErrorCode.NONE, lowWatermark: 3 });
     assert.deepEqual(await one.commits.deleteRecords(6, 0), {
       errorCode: ErrorCode.OFFSET_OUT_OF_RANGE,
@@ -250,7 +251,7 @@ describe('a partition', () => {
 
   it('finds offsets for timestamps, including the special ones', async () => {
     const one = partition();
-    append(one, 5);
+    await append(one, 5);
     const lookUpOffset = async (timestamp: number): Promise<number> => {
       const found = await one.reader.lookUpOffset(timestamp, 'read_uncommitted');
       assert.ok(typeof found !== 'number');

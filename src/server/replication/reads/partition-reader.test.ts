@@ -22,11 +22,11 @@ const READ_COMMITTED = { params: { isolation: 'read_committed' } };
 const recordCount = ({ records }) => (records?.length ?? 0) / ONE_RECORD_BYTES;
 
 /** Offset 0 is stable, offset 1 is in an open transaction, and offset 2 is not replicated. Timestamps grow with the offsets. */
-function withOpenTransaction(): TestReplica {
+async function withOpenTransaction(): Promise<TestReplica> {
   const replica = new TestReplica();
   const transaction = { producerId: 7, producerEpoch: 0, baseSequence: 0, transactional: true };
   for (const [offset, spec] of [{}, transaction, {}].entries()) {
-    replica.produce(oneRecord({ ...spec, timestamp: FIRST_TIMESTAMP + offset }), { origin: 'coordinator' });
+    await replica.produce(oneRecord({ ...spec, timestamp: FIRST_TIMESTAMP + offset }), { origin: 'coordinator' });
   }
   replica.followerFetch(2);
   return replica;
@@ -40,8 +40,8 @@ function trackRegion({ log }: TestReplica) {
 }
 
 describe('a read', () => {
-  it('ends at the last stable offset, the high watermark or the end of the log, depending on the reader', () => {
-    const replica = withOpenTransaction();
+  it('ends at the last stable offset, the high watermark or the end of the log, depending on the reader', async () => {
+    const replica = await withOpenTransaction();
     const reads = [replica.consume(0, READ_COMMITTED), replica.consume(0), replica.followerFetch(0)];
     assert.deepEqual(reads.map(recordCount), [1, 2, 3]);
     assert.deepEqual(
@@ -55,9 +55,9 @@ describe('a read', () => {
     }
   });
 
-  it('lists aborted transactions for read_committed consumers', () => {
-    const replica = withOpenTransaction();
-    replica.produce(marker(7, false), { origin: 'coordinator' });
+  it('lists aborted transactions for read_committed consumers', async () => {
+    const replica = await withOpenTransaction();
+    await replica.produce(marker(7, false), { origin: 'coordinator' });
     replica.followerFetch(4);
     const [{ producerId, firstOffset }] = replica.consume(0, READ_COMMITTED).abortedTransactions;
     assert.deepEqual([producerId, firstOffset], [7, 1]);
@@ -257,7 +257,7 @@ describe('ListOffsets', () => {
   }
 
   it('finds only offsets that the reader may see', async () => {
-    const replica = withOpenTransaction();
+    const replica = await withOpenTransaction();
     assert.deepEqual(await offsets(replica, latest), [1, 2, 3]);
     assert.deepEqual(await offsets(replica, FIRST_TIMESTAMP + 1), [-1, 1, 1]);
     assert.deepEqual(await offsets(replica, maxTimestamp), [-1, -1, 2]);
@@ -271,7 +271,7 @@ describe('ListOffsets', () => {
   });
 
   it('withholds offsets above the high watermark until a new leader has caught up (KIP-207)', async () => {
-    const replica = withOpenTransaction();
+    const replica = await withOpenTransaction();
     replica.elect(1);
     assert.deepEqual(await offsets(replica, latest), ['not available', 'not available', 3]);
     assert.deepEqual(await offsets(replica, FIRST_TIMESTAMP + 2), ['not available', 'not available', 2]);
@@ -293,11 +293,11 @@ describe('the listeners of a partition', () => {
     reader.wakeAll();
   });
 
-  it('are notified once of the next append, commit or download', () => {
+  it('are notified once of the next append, commit or download', async () => {
     const replica = new TestReplica();
     const heard: string[] = [];
     for (const name of ['first', 'second']) replica.reader.onNextChange(() => heard.push(name));
-    replica.produce();
+    await replica.produce();
     assert.deepEqual(heard, ['first', 'second']);
     const consumer = replica.wakeUps();
     assert.ok(replica.reportsChange(() => replica.reader.onLoaded()));

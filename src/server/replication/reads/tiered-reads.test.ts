@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import * as batch from '../../../common/records/batch.ts';
-import { FIRST_TIMESTAMP } from '../../storage/log/log.test-support.ts';
+import { FIRST_TIMESTAMP, preload } from '../../storage/log/log.test-support.ts';
 import { errorOf, ONE_RECORD_BYTES, oneRecord, TestReplica } from '../partition.test-support.ts';
 import { ListOffsetsTimestamp, NO_OFFSET } from './offset-lookup.ts';
 
@@ -15,7 +15,7 @@ const REMOTE_WAIT_MS = 500;
 function tiered(remote?: object, { startOffset = 40, isEmpty = false } = {}): TestReplica {
   const prepareLog = (log) => {
     log.truncateFullyAndStartAt(100, startOffset);
-    if (!isEmpty) log.appender.appendAsFollower(oneRecord({ baseOffset: 100, leaderEpoch: 3 }));
+    if (!isEmpty) preload(log, [oneRecord({ baseOffset: 100, leaderEpoch: 3 })]);
     log.epochs.prepend([{ epoch: 1, startOffset }], startOffset);
   };
   const replica = new TestReplica({ prepareLog, highWatermark: 101 });
@@ -176,9 +176,9 @@ describe('ListOffsets on a tiered partition', () => {
 });
 
 describe('Partition.outline()', () => {
-  it('returns the local and tiered offset ranges and the follower offsets, but only on the leader', () => {
+  it('returns the local and tiered offset ranges and the follower offsets, but only on the leader', async () => {
     const replica = tiered(uploadedTo(99));
-    replica.produce();
+    await replica.produce();
     replica.followerFetch(100);
     assert.deepEqual(replica.partition.outline(), {
       partition: 0,

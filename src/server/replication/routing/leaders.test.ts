@@ -120,7 +120,7 @@ describe('a partition on this broker', () => {
 
   it('returns at least one batch, and rejects positions that are not in its log', async () => {
     const { leaders, partition } = await start([[[1]]]);
-    for (const value of ['a', 'b']) append(partition(), value);
+    for (const value of ['a', 'b']) await append(partition(), value);
     const read = async (position: object) => {
       const found = await leaders.read(idOf(0), { ...READ, ...position });
       return typeof found === 'number' ? found : `${found.length / records().length} batches`;

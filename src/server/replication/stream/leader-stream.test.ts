@@ -83,8 +83,9 @@ class Leader extends ReplicaHost {
     return this.sent();
   }
 
-  append(slot: number, ...sizes: number[]): string[] {
+  async append(slot: number, ...sizes: number[]): Promise<string[]> {
     for (const bytes of sizes) assert.ok(this.partitions[slot].append(batch(0, { bytes }), { origin: 'client' }, 1).ok);
+    await this.settle();
     return this.sent();
   }
 
@@ -154,29 +155,29 @@ describe('adding a partition', () => {
     assert.deepEqual(brief(leader.add(2, { partition: 0, offset: 1 })), ['remove 0', 'push 2@0 0B']);
   });
 
-  it("to an occupied slot stops streaming the slot's previous partition", () => {
+  it("to an occupied slot stops streaming the slot's previous partition", async () => {
     const leader = new Leader().streaming();
     leader.lead();
     leader.add(0, { partition: 1 });
-    assert.deepEqual([leader.append(0, 100), brief(leader.append(1, 100))], [[], ['push 0@0 100B']]);
+    assert.deepEqual([await leader.append(0, 100), brief(await leader.append(1, 100))], [[], ['push 0@0 100B']]);
   });
 });
 
 describe('pushing', () => {
-  it('pipelines new records, and commits them when they are acknowledged', () => {
+  it('pipelines new records, and commits them when they are acknowledged', async () => {
     const leader = new Leader().streaming();
     const [partition] = leader.partitions;
     const quota = throttle(partition, 'leader');
-    assert.deepEqual(leader.append(0, 100, 100), ['push 0@0 200B hw=0 start=0']);
-    assert.deepEqual(leader.append(0, 100), ['push 0@2 100B hw=0 start=0']);
+    assert.deepEqual(await leader.append(0, 100, 100), ['push 0@0 200B hw=0 start=0']);
+    assert.deepEqual(await leader.append(0, 100), ['push 0@2 100B hw=0 start=0']);
     assert.deepEqual(leader.acknowledge(0, 2, 200, 1), []);
     assert.deepEqual([partition.highWatermark, leader.progress().startOffset, quota.bytes], [2, 1, 300]);
-    assert.deepEqual(leader.append(0, 100), ['push 0@3 100B hw=2 start=0']);
+    assert.deepEqual(await leader.append(0, 100), ['push 0@3 100B hw=2 start=0']);
   });
 
-  it('sends a new high watermark or start offset once, with the next heartbeat', () => {
+  it('sends a new high watermark or start offset once, with the next heartbeat', async () => {
     const leader = new Leader().streaming();
-    leader.append(0, 100);
+    await leader.append(0, 100);
     leader.wait();
     leader.receive(heartbeatFrame());
     assert.deepEqual(leader.acknowledge(0, 1, 100), []);
@@ -186,27 +187,27 @@ describe('pushing', () => {
     assert.deepEqual(leader.wait().sort(), ['heartbeat', 'push 0@0 0B hw=1 start=1']);
   });
 
-  it('does not lose a high watermark that advances just before a heartbeat reply', () => {
+  it('does not lose a high watermark that advances just before a heartbeat reply', async () => {
     const leader = new Leader().streaming();
-    leader.append(0, 100);
+    await leader.append(0, 100);
     leader.wait();
     leader.receive(acknowledgementFrame(0, 1, 0, 100), heartbeatFrame());
     assert.deepEqual(leader.wait(), ['heartbeat', 'push 0@0 0B hw=1 start=0']);
   });
 
-  it('sends the high watermark immediately while consumers may read from followers', () => {
+  it('sends the high watermark immediately while consumers may read from followers', async () => {
     const leader = new Leader({}, 'org.apache.kafka.common.replica.RackAwareReplicaSelector').streaming();
-    leader.append(0, 100);
+    await leader.append(0, 100);
     assert.deepEqual(leader.acknowledge(0, 1, 100), ['push 0@0 0B hw=1 start=0']);
     leader.config.set('replica.selector.class', null);
     leader.wait();
-    leader.append(0, 100);
+    await leader.append(0, 100);
     assert.deepEqual(leader.acknowledge(0, 2, 200), []);
   });
 
-  it('resumes from the acknowledged offset after a push that ended within a batch', () => {
+  it('resumes from the acknowledged offset after a push that ended within a batch', async () => {
     const leader = new Leader({ partitionMaxBytes: 250 }).streaming();
-    assert.deepEqual(brief(leader.append(0, 100, 100, 100, 100)), ['push 0@0 250B']);
+    assert.deepEqual(brief(await leader.append(0, 100, 100, 100, 100)), ['push 0@0 250B']);
     assert.deepEqual(brief(leader.acknowledge(0, 1, 100)), ['push 0@0 0B']);
     assert.deepEqual(brief(leader.acknowledge(0, 2, 250)), ['push 0@2 200B']);
   });
@@ -219,9 +220,9 @@ describe('falling back to Fetch', () => {
     ['fewer bytes than before', 2, 99],
     ['more bytes than were pushed', 2, 201],
   ] as const) {
-    it(`happens after an acknowledgement of ${claim}, which commits nothing`, () => {
+    it(`happens after an acknowledgement of ${claim}, which commits nothing`, async () => {
       const leader = new Leader({ partitionMaxBytes: 200 }).streaming();
-      leader.append(0, 100, 100);
+      await leader.append(0, 100, 100);
       leader.acknowledge(0, 1, 100);
       leader.partitions[0].append(batch(0), { origin: 'coordinator' }, 1);
       assert.deepEqual(leader.acknowledge(0, endOffset, bytes), ['remove 0']);
@@ -229,9 +230,9 @@ describe('falling back to Fetch', () => {
     });
   }
 
-  it('does not happen after a duplicate acknowledgement, which can update the log start offset', () => {
+  it('does not happen after a duplicate acknowledgement, which can update the log start offset', async () => {
     const leader = new Leader().streaming();
-    leader.append(0, 100);
+    await leader.append(0, 100);
     leader.acknowledge(0, 1, 100);
     assert.deepEqual([leader.acknowledge(0, 1, 100, 1), leader.progress().startOffset], [[], 1]);
   });
@@ -260,11 +261,11 @@ describe('falling back to Fetch', () => {
     acknowledgement: (leader) => leader.acknowledge(0, 1, 100),
     append: (leader) => leader.append(0, 100),
   })) {
-    it(`happens at the next ${event} after the follower has restarted`, () => {
+    it(`happens at the next ${event} after the follower has restarted`, async () => {
       const leader = new Leader().streaming();
-      leader.append(0, 100);
+      await leader.append(0, 100);
       leader.peerEpoch++;
-      assert.deepEqual([act(leader), leader.partitions[0].highWatermark], [['remove 0'], 0]);
+      assert.deepEqual([await act(leader), leader.partitions[0].highWatermark], [['remove 0'], 0]);
     });
   }
 
@@ -279,93 +280,93 @@ describe('falling back to Fetch', () => {
   const makeCold = ({ log }: Partition) => override(log.reader, { warm: () => Promise.resolve() });
 
   for (const [problem, apply] of Object.entries({ 'is not in the page cache': makeCold, 'cannot be read': failLog })) {
-    it(`happens if a backlog ${problem}`, () => {
+    it(`happens if a backlog ${problem}`, async () => {
       const leader = new Leader({ partitionMaxBytes: 100 }).streaming();
-      leader.append(0, 100, 100);
+      await leader.append(0, 100, 100);
       apply(leader.partitions[0]);
       assert.deepEqual(leader.acknowledge(0, 1, 100), ['remove 0']);
     });
   }
 
-  it("happens if a new partition's backlog is not in the page cache, a check that fresh appends skip", () => {
+  it("happens if a new partition's backlog is not in the page cache, a check that fresh appends skip", async () => {
     const leader = new Leader().streaming();
     makeCold(leader.partitions[0]);
     makeCold(leader.lead({ epochs: [1] }));
     assert.deepEqual(leader.add(1), ['remove 1']);
-    assert.deepEqual(brief([...leader.append(0, 100), ...leader.append(0, 100)]), ['push 0@0 100B', 'push 0@1 100B']);
+    assert.deepEqual(brief([...(await leader.append(0, 100)), ...(await leader.append(0, 100))]), [
+      'push 0@0 100B',
+      'push 0@1 100B',
+    ]);
   });
 
-  it('ignores a slot that the follower has removed, even if a push was due', () => {
+  it('ignores a slot that the follower has removed, even if a push was due', async () => {
     const leader = new Leader().streaming();
-    leader.append(0, 100);
+    await leader.append(0, 100);
     leader.partitions[0].append(batch(0), { origin: 'coordinator' }, 1);
     assert.deepEqual(leader.receive(removeFrame(0), removeFrame(0), acknowledgementFrame(0, 1, 0, 100)), []);
-    assert.deepEqual([leader.append(0, 100), leader.partitions[0].highWatermark], [[], 0]);
+    assert.deepEqual([await leader.append(0, 100), leader.partitions[0].highWatermark], [[], 0]);
   });
 });
 
 describe('flow control', () => {
   const BUSY = 64 * KIB + 1;
 
-  it('limits the unacknowledged bytes of a partition, but always sends a whole batch', () => {
+  it('limits the unacknowledged bytes of a partition, but always sends a whole batch', async () => {
     const leader = new Leader({ partitionMaxBytes: 200 }).streaming();
-    const pushes = [100, 100, 300].map((bytes) => brief(leader.append(0, bytes)));
+    const pushes = await Array.fromAsync([100, 100, 300], async (bytes) => brief(await leader.append(0, bytes)));
     assert.deepEqual(pushes, [['push 0@0 100B'], ['push 0@1 100B'], []]);
     assert.deepEqual(brief(leader.acknowledge(0, 1, 100)), ['push 0@2 300B']);
   });
 
-  it('serves busy partitions round-robin while the send window is full', () => {
+  it('serves busy partitions round-robin while the send window is full', async () => {
     const leader = new Leader({ maxBytes: 1000 }).streaming(4);
-    leader.append(0, 1000);
-    assert.deepEqual(
-      [2, 3, 1].flatMap((slot) => leader.append(slot, BUSY)),
-      [],
-    );
+    await leader.append(0, 1000);
+    assert.deepEqual((await Array.fromAsync([2, 3, 1], (slot) => leader.append(slot, BUSY))).flat(), []);
     assert.deepEqual(brief(leader.acknowledge(0, 1, 1000)), [`push 2@0 ${BUSY}B`]);
     leader.receive(removeFrame(3));
     assert.deepEqual(brief(leader.receive(removeFrame(2))), [`push 1@0 ${BUSY}B`]);
   });
 
-  it('removes a queued partition from the stream if the follower has left its ISR', () => {
+  it('removes a queued partition from the stream if the follower has left its ISR', async () => {
     const leader = new Leader({ maxBytes: 1000 }).streaming(2);
-    leader.append(0, 1000);
-    leader.append(1, BUSY);
+    await leader.append(0, 1000);
+    await leader.append(1, BUSY);
     updateState(leader.partitions[1], { inSyncReplicas: [1] });
     assert.deepEqual(leader.acknowledge(0, 1, 1000), ['remove 1']);
   });
 
-  it('queues a partition whose backlog size is unknown', () => {
+  it('queues a partition whose backlog size is unknown', async () => {
     const leader = new Leader({ maxBytes: 1000 }).streaming();
-    leader.append(0, 1000);
+    await leader.append(0, 1000);
     leader.lead({ epochs: [1] });
     assert.deepEqual(brief(leader.add(1)), ['push 1@0 0B']);
     assert.deepEqual(brief(leader.acknowledge(0, 1, 1000)), ['push 1@0 100B']);
   });
 
-  it('lets a partition bypass a full window with a backlog of up to 64 KiB', () => {
+  it('lets a partition bypass a full window with a backlog of up to 64 KiB', async () => {
     const leader = new Leader({ maxBytes: 100 * KIB }).streaming(2);
-    leader.append(0, 100 * KIB);
-    assert.equal(leader.append(1, 32 * KIB).length, 1);
+    await leader.append(0, 100 * KIB);
+    assert.equal((await leader.append(1, 32 * KIB)).length, 1);
     leader.acknowledge(1, 1, 32 * KIB);
     assert.deepEqual(
-      [32 * KIB, 32 * KIB, 100].map((bytes) => leader.append(1, bytes).length),
+      await Array.fromAsync([32 * KIB, 32 * KIB, 100], async (bytes) => (await leader.append(1, bytes)).length),
       [1, 1, 0],
     );
   });
 
-  it('reserves 256 KiB for low-traffic partitions, which do not count against the window', () => {
+  it('reserves 256 KiB for low-traffic partitions, which do not count against the window', async () => {
     const leader = new Leader({ maxBytes: 1000 }).streaming(9);
-    leader.append(0, 1000);
+    await leader.append(0, 1000);
     assert.deepEqual(
-      [1, 2, 3, 4, 5].map((slot) => leader.append(slot, 64 * KIB).length),
+      await Array.fromAsync([1, 2, 3, 4, 5], async (slot) => (await leader.append(slot, 64 * KIB)).length),
       [1, 1, 1, 1, 0],
     );
     leader.acknowledge(1, 0, 0);
-    assert.deepEqual(leader.append(8, 100), [], 'an acknowledgement without records makes no room');
+    assert.deepEqual(await leader.append(8, 100), [], 'an acknowledgement without records makes no room');
     leader.acknowledge(1, 1, 64 * KIB);
-    assert.deepEqual(brief(leader.append(6, 100)), ['push 6@0 100B']);
+    assert.deepEqual(brief(await leader.append(6, 100)), ['push 6@0 100B']);
     assert.deepEqual(brief(leader.acknowledge(0, 1, 1000)), [`push 5@0 ${64 * KIB}B`]);
-    assert.deepEqual(leader.append(7, BUSY), []);
+    assert.deepEqual(await leader.append(7, BUSY), []);
   });
 
   for (const [roundTripMs, idleMs, windowKib] of [
@@ -373,22 +374,22 @@ describe('flow control', () => {
     [100, 600, 256],
     [800, 600, 512],
   ]) {
-    it(`has a window of ${windowKib} KiB ${idleMs} ms after it delivered 256 KiB in ${roundTripMs} ms`, () => {
+    it(`has a window of ${windowKib} KiB ${idleMs} ms after it delivered 256 KiB in ${roundTripMs} ms`, async () => {
       const leader = new Leader().streaming();
       leader.wait(2000);
       leader.acknowledge(0, 0, 0);
-      leader.append(0, 256 * KIB);
+      await leader.append(0, 256 * KIB);
       leader.wait(roundTripMs);
       leader.acknowledge(0, 1, 256 * KIB);
       leader.acknowledge(0, 1, 256 * KIB);
       leader.wait(idleMs);
-      assert.deepEqual(brief(leader.append(0, 256 * KIB, 256 * KIB, 100)), [`push 0@1 ${windowKib * KIB}B`]);
+      assert.deepEqual(brief(await leader.append(0, 256 * KIB, 256 * KIB, 100)), [`push 0@1 ${windowKib * KIB}B`]);
     });
   }
 });
 
 describe("the follower's liveness", () => {
-  it('counts one reply to each heartbeat as a fetch of an idle partition', () => {
+  it('counts one reply to each heartbeat as a fetch of an idle partition', async () => {
     const leader = new Leader().streaming();
     const lagMs = () => leader.progress().lagMs(leader.clock.monotonicMs());
     leader.wait(100);
@@ -402,7 +403,7 @@ describe("the follower's liveness", () => {
     leader.wait(100);
     leader.receive(heartbeatFrame());
     assert.equal(lagMs(), 100);
-    leader.append(0, 100);
+    await leader.append(0, 100);
     for (let count = 0; count < 2; count++) {
       leader.wait(500);
       leader.receive(heartbeatFrame());
@@ -418,19 +419,19 @@ describe("the follower's liveness", () => {
     );
   }
 
-  it('extends the inactivity timeout by the transfer time of the oldest push, and after an acknowledgement by that of the remaining bytes', () => {
+  it('extends the inactivity timeout by the transfer time of the oldest push, and after an acknowledgement by that of the remaining bytes', async () => {
     const leader = new Leader().streaming();
-    leader.append(0, 2000);
-    leader.append(0, 5000);
+    await leader.append(0, 2000);
+    await leader.append(0, 5000);
     assertSilentAfter(leader, 1002);
     leader.acknowledge(0, 1, 2000);
     assertSilentAfter(leader, 1005);
   });
 
-  it('counts acknowledged records of other partitions as progress', () => {
+  it('counts acknowledged records of other partitions as progress', async () => {
     const leader = new Leader().streaming(2);
-    leader.append(0, 1000);
-    leader.append(1, 100);
+    await leader.append(0, 1000);
+    await leader.append(1, 100);
     leader.wait(300);
     leader.acknowledge(1, 1, 100);
     leader.wait(100);
@@ -476,17 +477,17 @@ describe('the connection', () => {
     });
   }
 
-  it('closes once the follower is no longer authorized, and streams nothing afterwards', () => {
+  it('closes once the follower is no longer authorized, and streams nothing afterwards', async () => {
     const leader = new Leader().streaming();
     leader.isAllowed = false;
     assert.deepEqual([leader.wait(), leader.peer.isClosed, leader.clock.nextMs], [[], true, undefined]);
-    assert.deepEqual([leader.append(0, 100), leader.add(0)], [[], []]);
+    assert.deepEqual([await leader.append(0, 100), leader.add(0)], [[], []]);
   });
 
-  it('closes if the follower leaves more than 16 MiB unread, not counting records in flight', () => {
+  it('closes if the follower leaves more than 16 MiB unread, not counting records in flight', async () => {
     const leader = new Leader().streaming();
     leader.peer.unreadBytes = 16 * MIB + 100;
-    leader.append(0, 100);
+    await leader.append(0, 100);
     assert.equal(leader.peer.isClosed, false);
     leader.peer.unreadBytes++;
     leader.wait();

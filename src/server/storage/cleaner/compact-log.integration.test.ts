@@ -5,7 +5,8 @@ import { seededRandom } from '../../../common/base/random.ts';
 import { until } from '../../../common/base/until.test-support.ts';
 import { ControlType } from '../../../common/records/control.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig, type LogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
+import type { LogConfig } from '../base/log-config.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import {
   FIRST_TIMESTAMP,
@@ -198,7 +199,7 @@ test("the last batch of a producer is retained as an empty batch, so a restarted
       if (name.endsWith('.snapshot')) rmSync(`${directory}/${name}`);
     }
     const dependencies = testDependencies({ clock });
-    const config = { ...defaultLogConfig, ...COMPACT };
+    const config = { ...testLogConfig, ...COMPACT };
     const reopened = await openLog({ directory, topic: 't', partition: 0, config }, dependencies);
     assert.deepEqual(reopened.producers.active(), producers);
     await reopened.close();

@@ -4,7 +4,8 @@ import { type Random, seededRandom } from '../../../common/base/random.ts';
 import { forEachSeed } from '../../../common/base/random-tests.test-support.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { type CrashMode, SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig, type LogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
+import type { LogConfig } from '../base/log-config.ts';
 import { JumpingClock, testDependencies } from '../log/log.test-support.ts';
 import type { Log } from '../log/log.ts';
 import type { ActiveProducer } from '../producers/producer-state.ts';
@@ -30,7 +31,7 @@ class Life {
     this.disk = new SimulatedDisk({ random: this.random, mode, nowMs: () => this.clock.wall });
     this.model = new ModelledLog(this.random);
     this.config = {
-      ...defaultLogConfig,
+      ...testLogConfig,
       compactPolicy: true,
       deletePolicy: false,
       minCleanableRatio: 0,

@@ -7,7 +7,8 @@ import { until } from '../../../common/base/until.test-support.ts';
 import { makeTemporaryDirectory } from '../../system/files/temporary-directory.ts';
 import { ByteRate } from '../../system/scheduling/byte-rate.ts';
 import { TurnBudget } from '../../system/scheduling/turn-budget.ts';
-import { defaultLogConfig, type LogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
+import type { LogConfig } from '../base/log-config.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { LogManager } from '../directories/log-manager.ts';
 import { JumpingClock, newLog, testDependencies } from '../log/log.test-support.ts';
@@ -17,7 +18,7 @@ import { append, readEntries } from './compaction.test-support.ts';
 import { type CleanerSettings, defaultCleanerSettings, LogCleaner } from './log-cleaner.ts';
 import { ENGINE_ENDED } from './worker-engine.ts';
 
-const COMPACT: LogConfig = { ...defaultLogConfig, compactPolicy: true, deletePolicy: false, fileDeleteDelayMs: 1 };
+const COMPACT: LogConfig = { ...testLogConfig, compactPolicy: true, deletePolicy: false, fileDeleteDelayMs: 1 };
 const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
 
 async function withTemporary(run: (path: string) => Promise<void>): Promise<void> {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../../common/base/random.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { LogManager } from '../directories/log-manager.ts';
 import { JumpingClock, testDependencies } from '../log/log.test-support.ts';
 import { append, readEntries } from './compaction.test-support.ts';
@@ -20,7 +20,7 @@ test('a replica that compacts ahead of the others removes markers once they reac
 test('a slow move between directories does not resurrect a key that is deleted during the move', async () => {
   const clock = new JumpingClock();
   const fileSystem = new SimulatedDisk({ random: seededRandom(1), mode: 'journal' }).boot();
-  const config = { ...defaultLogConfig, compactPolicy: true, deleteRetentionMs: 0, minCleanableRatio: 0 };
+  const config = { ...testLogConfig, compactPolicy: true, deleteRetentionMs: 0, minCleanableRatio: 0 };
   const id = { topic: 't', partition: 0 };
   let rate: number | undefined = 0.001;
   const options = { directories: ['/a', '/b'], nodeId: 1, configOf: () => config, moveBytesPerSecond: () => rate };

@@ -5,13 +5,13 @@ import { seededRandom } from '../../../common/base/random.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { simulatedWriteThreads } from '../../system/file-threads/simulated-write-thread.test-support.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig, UNFLUSHED } from '../base/log-config.test-support.ts';
 import { appendEach, buildRecords, testDependencies } from '../log/log.test-support.ts';
 import type { Log } from '../log/log.ts';
 import { failingDisk } from './failing-file-system.test-support.ts';
 import { LogManager } from './log-manager.ts';
 
-const CONFIG = { ...defaultLogConfig, retentionMs: -1 };
+const CONFIG = { ...testLogConfig, retentionMs: -1 };
 const LIMITS = { maxRescanBytes: 100_000, minSnapshotBytes: 10_000, minBytesPerProducer: 2048, maxAgeMs: 30_000 };
 const LARGE = 'x'.repeat(60_000);
 
@@ -49,6 +49,7 @@ function produce(log: Log, baseSequence: number, value = LARGE) {
 
 test('a small write is flushed after 30 seconds and survives a power failure, and an idle log is left alone', async () => {
   const { log, wait, disk, start, fileSystem, operations, snapshots } = await startBroker();
+  log().setConfig({ ...CONFIG, ...UNFLUSHED });
   appendEach(log(), ['a', 'b']);
   await wait(30);
   assert.equal(log().recoveryPoint, 0);

@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } fr
 import { test } from 'node:test';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { makeTemporaryDirectory } from '../../system/files/temporary-directory.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { testDependencies } from '../log/log.test-support.ts';
 import { failingDisk } from './failing-file-system.test-support.ts';
 import { LogManager } from './log-manager.ts';
@@ -30,7 +30,7 @@ async function withDirectory(
 
 /** Starts and stops a broker on the directory. Returns the directory id that it registers. */
 async function start(path: string, { incarnationId, last }: Start, dependencies = testDependencies()): Promise<Uuid> {
-  const manager = new LogManager({ directories: [path], nodeId: 1, configOf: () => defaultLogConfig }, dependencies);
+  const manager = new LogManager({ directories: [path], nodeId: 1, configOf: () => testLogConfig }, dependencies);
   await manager.open();
   const logDirs = manager.directories().map(({ id }) => id!);
   manager.beginIncarnation(incarnationId, last && { ...last, logDirs });

@@ -7,7 +7,7 @@ import { seededRandom } from '../../../common/base/random.ts';
 import { until } from '../../../common/base/until.test-support.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { makeTemporaryDirectory } from '../../system/files/temporary-directory.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig, UNFLUSHED } from '../base/log-config.test-support.ts';
 import { appendEach, buildRecords, JumpingClock, readAll, testDependencies } from '../log/log.test-support.ts';
 import { Log } from '../log/log.ts';
 import { failingDisk } from './failing-file-system.test-support.ts';
@@ -17,6 +17,7 @@ import type { LogManagerOptions } from './log-manager-options.ts';
 const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
 const OTHER_ID = 'dkhF3xLEQsqTd6aJf9KTaQ';
 const T0 = { topic: 't', partition: 0 };
+const UNFLUSHED_LOG = { ...testLogConfig, ...UNFLUSHED };
 
 /** Managers of the current test, to close them. Their timers would keep the process alive. */
 const managers = new Set<LogManager>();
@@ -37,10 +38,7 @@ function managerOf(
   options: Partial<LogManagerOptions> = {},
   dependencies = testDependencies(),
 ): LogManager {
-  const manager = new LogManager(
-    { directories, nodeId: 1, configOf: () => defaultLogConfig, ...options },
-    dependencies,
-  );
+  const manager = new LogManager({ directories, nodeId: 1, configOf: () => testLogConfig, ...options }, dependencies);
   managers.add(manager);
   return manager;
 }
@@ -55,8 +53,8 @@ test('after a clean shutdown logs are loaded without reading their batches', asy
   await withDirectories(1, async ([path]) => {
     const first = await opened([path!]);
     const { clusterId } = first;
-    const log = first.getOrCreate(T0, TOPIC_ID, defaultLogConfig);
-    assert.equal(first.getOrCreate(T0, TOPIC_ID, defaultLogConfig), log);
+    const log = first.getOrCreate(T0, TOPIC_ID, testLogConfig);
+    assert.equal(first.getOrCreate(T0, TOPIC_ID, testLogConfig), log);
     appendEach(log, ['a', 'b', 'c']);
     log.updateHighWatermark(2);
     const bytes = readAll(log, 0);
@@ -93,7 +91,7 @@ test('a shutdown before the broker registers keeps the broker epoch of the last 
 test('retention runs 30 seconds after startup, even if its period is longer', async () => {
   await withDirectories(1, async ([path]) => {
     const clock = new JumpingClock();
-    const config = { ...defaultLogConfig, retentionMs: 1000, segmentBytes: 200 };
+    const config = { ...testLogConfig, retentionMs: 1000, segmentBytes: 200 };
     const manager = await opened([path!], { configOf: () => config }, testDependencies({ clock }));
     const log = manager.getOrCreate(T0, TOPIC_ID, config);
     appendEach(log, ['a'.repeat(60), 'b'.repeat(60), 'c'.repeat(60)]);
@@ -109,7 +107,7 @@ test('retention runs 30 seconds after startup, even if its period is longer', as
 test('after a crash logs are recovered from their recovery points', async () => {
   await withDirectories(1, async ([path]) => {
     const first = await opened([path!]);
-    const log = first.getOrCreate(T0, TOPIC_ID, defaultLogConfig);
+    const log = first.getOrCreate(T0, TOPIC_ID, testLogConfig);
     appendEach(log, ['a', 'b', 'c']);
     log.maintenance.advanceStartOffset(1);
     await first.close();
@@ -181,7 +179,7 @@ test('new partitions are created in the directory with the fewest logs', async (
   await withDirectories(3, async (paths) => {
     const manager = await opened(paths);
     for (let partition = 0; partition < 9; partition++) {
-      manager.getOrCreate({ topic: 't', partition }, TOPIC_ID, defaultLogConfig);
+      manager.getOrCreate({ topic: 't', partition }, TOPIC_ID, testLogConfig);
     }
     assert.deepEqual(
       manager.directories().map((directory) => directory.logs.length),
@@ -195,7 +193,7 @@ test('a deleted log can be created again immediately, and its files are removed 
   await withDirectories(1, async ([path]) => {
     const clock = new JumpingClock();
     const manager = await opened([path!], {}, testDependencies({ clock }));
-    const log = manager.getOrCreate(T0, TOPIC_ID, defaultLogConfig);
+    const log = manager.getOrCreate(T0, TOPIC_ID, testLogConfig);
     appendEach(log, ['a']);
     const outcome = log.reader.read(0, { maxBytes: 100, minOneBatch: true, upTo: 1 });
     assert.ok(outcome.ok && outcome.region !== undefined);
@@ -209,9 +207,9 @@ test('a deleted log can be created again immediately, and its files are removed 
     const bytes = Buffer.alloc(outcome.bytes);
     assert.equal(outcome.region.file.readSync(bytes, outcome.region.position), bytes.length);
     outcome.region.release();
-    const next = manager.getOrCreate(T0, OTHER_ID, defaultLogConfig);
+    const next = manager.getOrCreate(T0, OTHER_ID, testLogConfig);
     assert.equal(next.endOffset, 0);
-    clock.advance(defaultLogConfig.fileDeleteDelayMs);
+    clock.advance(testLogConfig.fileDeleteDelayMs);
     await until(() => !existsSync(`${path}/${aside}`));
     await manager.close();
   });
@@ -220,7 +218,7 @@ test('a deleted log can be created again immediately, and its files are removed 
 test('the next startup removes the directories of deleted logs', async () => {
   await withDirectories(1, async ([path]) => {
     const first = await opened([path!]);
-    appendEach(first.getOrCreate(T0, TOPIC_ID, defaultLogConfig), ['a']);
+    appendEach(first.getOrCreate(T0, TOPIC_ID, testLogConfig), ['a']);
     first.delete(T0);
     await first.close();
     assert.ok(readdirSync(path!).some((name) => name.endsWith('-delete')));
@@ -234,8 +232,8 @@ test('the next startup removes the directories of deleted logs', async () => {
 test('the log of a recreated topic never holds records of the old one', async () => {
   await withDirectories(1, async ([path]) => {
     const manager = await opened([path!]);
-    appendEach(manager.getOrCreate(T0, TOPIC_ID, defaultLogConfig), ['old']);
-    const log = manager.getOrCreate(T0, OTHER_ID, defaultLogConfig);
+    appendEach(manager.getOrCreate(T0, TOPIC_ID, testLogConfig), ['old']);
+    const log = manager.getOrCreate(T0, OTHER_ID, testLogConfig);
     assert.equal(log.topicId, OTHER_ID);
     assert.equal(log.endOffset, 0);
     assert.ok(
@@ -252,8 +250,8 @@ test('the log of a recreated topic never holds records of the old one', async ()
 test('logs that belong to no topic of the cluster are renamed by setAsideStrays, not by open', async () => {
   await withDirectories(1, async ([path]) => {
     const first = await opened([path!]);
-    first.getOrCreate(T0, TOPIC_ID, defaultLogConfig);
-    first.getOrCreate({ topic: 'u', partition: 1 }, OTHER_ID, defaultLogConfig);
+    first.getOrCreate(T0, TOPIC_ID, testLogConfig);
+    first.getOrCreate({ topic: 'u', partition: 1 }, OTHER_ID, testLogConfig);
     await first.close();
     const second = await opened([path!], { isStray: (log) => log.topicId === OTHER_ID });
     assert.ok(second.get({ topic: 'u', partition: 1 }) !== undefined);
@@ -272,7 +270,7 @@ test('an I/O error takes only its own directory offline', async () => {
     const onDirectoryFailure = (path: string): void => void failed.push(path);
     const manager = await opened(paths, { onDirectoryFailure }, testDependencies({ fileSystem: disk.fileSystem }));
     const logs = [0, 1, 2, 3].map((partition) =>
-      manager.getOrCreate({ topic: 't', partition }, TOPIC_ID, defaultLogConfig),
+      manager.getOrCreate({ topic: 't', partition }, TOPIC_ID, testLogConfig),
     );
     for (const log of logs) appendEach(log, ['a']);
     const broken = logs[0]!.directory.slice(0, -'/t-0'.length);
@@ -283,7 +281,7 @@ test('an I/O error takes only its own directory offline', async () => {
     for (const log of logs) assert.equal(log.offline, log.directory.startsWith(`${broken}/`));
     assert.equal(manager.get(T0), logs[0], 'its logs are still known and return the error');
     assert.equal(manager.directories().filter((directory) => directory.online).length, 1);
-    const added = manager.getOrCreate({ topic: 't', partition: 9 }, TOPIC_ID, defaultLogConfig);
+    const added = manager.getOrCreate({ topic: 't', partition: 9 }, TOPIC_ID, testLogConfig);
     assert.ok(!added.directory.startsWith(`${broken}/`));
     await manager.close();
     assert.ok(!existsSync(`${broken}/.kafka_cleanshutdown`));
@@ -309,8 +307,8 @@ test('if a directory cannot be read at startup, no partition that may be in it i
     rmSync(paths[1]!, { recursive: true });
     writeFileSync(paths[1]!, 'no directory');
     const second = await opened(paths);
-    assert.throws(() => second.getOrCreate(T0, TOPIC_ID, defaultLogConfig), { code: 'STORAGE_FAILED' });
-    assert.ok(second.getOrCreate(T0, TOPIC_ID, defaultLogConfig, { isNew: true }) !== undefined);
+    assert.throws(() => second.getOrCreate(T0, TOPIC_ID, testLogConfig), { code: 'STORAGE_FAILED' });
+    assert.ok(second.getOrCreate(T0, TOPIC_ID, testLogConfig, { isNew: true }) !== undefined);
     await second.close();
     const none = managerOf([paths[1]!]);
     await assert.rejects(none.open(), { code: 'NO_LOG_DIRECTORY' });
@@ -320,7 +318,7 @@ test('if a directory cannot be read at startup, no partition that may be in it i
 test('one partition in two directories is rejected', async () => {
   await withDirectories(2, async ([a, b]) => {
     const manager = await opened([a!, b!]);
-    const log = manager.getOrCreate(T0, TOPIC_ID, defaultLogConfig);
+    const log = manager.getOrCreate(T0, TOPIC_ID, testLogConfig);
     const other = log.directory.startsWith(`${a}/`) ? b! : a!;
     await manager.close();
     mkdirSync(`${other}/t-0`);
@@ -332,7 +330,7 @@ test('one partition in two directories is rejected', async () => {
 test('a corrupt checkpoint only makes startup slower', async () => {
   await withDirectories(1, async ([path]) => {
     const first = await opened([path!]);
-    appendEach(first.getOrCreate(T0, TOPIC_ID, defaultLogConfig), ['a', 'b']);
+    appendEach(first.getOrCreate(T0, TOPIC_ID, testLogConfig), ['a', 'b']);
     await first.close();
     for (const file of ['recovery-point', 'log-start', 'replication']) {
       writeFileSync(`${path}/${file}-offset-checkpoint`, 'garbage');
@@ -348,7 +346,7 @@ test('retention, flushes and checkpoints run periodically', async () => {
   await withDirectories(1, async ([path]) => {
     const clock = new JumpingClock();
     const manager = await opened([path!], {}, testDependencies({ clock }));
-    const config = { ...defaultLogConfig, segmentBytes: 200, retentionMs: 1000, flushMs: 500, fileDeleteDelayMs: 10 };
+    const config = { ...testLogConfig, segmentBytes: 200, retentionMs: 1000, flushMs: 500, fileDeleteDelayMs: 10 };
     const log = manager.getOrCreate(T0, TOPIC_ID, config);
     appendEach(
       log,
@@ -374,7 +372,7 @@ test('a topic name of 249 characters can be created and deleted', async () => {
   await withDirectories(1, async ([path]) => {
     const manager = await opened([path!]);
     const id = { topic: 'x'.repeat(249), partition: 10 };
-    appendEach(manager.getOrCreate(id, TOPIC_ID, defaultLogConfig), ['a']);
+    appendEach(manager.getOrCreate(id, TOPIC_ID, testLogConfig), ['a']);
     manager.delete(id);
     assert.ok(readdirSync(path!).some((name) => name.length === 255 && name.endsWith('-delete')));
     await manager.close();
@@ -387,7 +385,7 @@ test('if a partition has two logs, the one in the metadata is used and the other
     for (const [path, values] of [[a!, ['old']] as const, [b!, ['new', 'newer']] as const]) {
       const dependencies = { ...testDependencies(), random: seededRandom(values.length) };
       const manager = await opened([path], { clusterId: TOPIC_ID }, dependencies);
-      appendEach(manager.getOrCreate(T0, TOPIC_ID, defaultLogConfig), values);
+      appendEach(manager.getOrCreate(T0, TOPIC_ID, testLogConfig), values);
       ids.push(manager.directories()[0]?.id);
       await manager.close();
     }
@@ -421,7 +419,7 @@ test('the broker epoch of a clean shutdown is known only if every directory was 
 test('a directory moved to another path keeps its logs', async () => {
   await withDirectories(2, async ([a, b]) => {
     const first = await opened([a!]);
-    appendEach(first.getOrCreate(T0, TOPIC_ID, defaultLogConfig), ['a']);
+    appendEach(first.getOrCreate(T0, TOPIC_ID, testLogConfig), ['a']);
     await first.close();
     renameSync(a!, b!);
     const second = await opened([b!]);
@@ -438,7 +436,7 @@ test('many logs are made durable with syncfs instead of per-file fsyncs, at shut
     const start = () => opened([path!], { minLogsInBulk: 2 }, dependencies);
     const first = await start();
     for (const partition of [0, 1, 2]) {
-      const log = first.getOrCreate({ topic: 't', partition }, TOPIC_ID, defaultLogConfig);
+      const log = first.getOrCreate({ topic: 't', partition }, TOPIC_ID, UNFLUSHED_LOG);
       appendEach(log, ['a', 'b']);
       Log.partsOf(log).epochs.assign(7, 2);
     }
@@ -462,7 +460,7 @@ test('a log on another volume is fsynced individually at shutdown', async () => 
     const dependencies = testDependencies({ fileSystem: { ...fileSystem, openVolume: () => volume } });
     const manager = await opened([path!], { minLogsInBulk: 2 }, dependencies);
     for (const partition of [0, 1, 2])
-      appendEach(manager.getOrCreate({ topic: 't', partition }, TOPIC_ID, defaultLogConfig), ['a']);
+      appendEach(manager.getOrCreate({ topic: 't', partition }, TOPIC_ID, UNFLUSHED_LOG), ['a']);
     await manager.close();
     assert.deepEqual(
       operations.flatMap((operation) => /^sync .*\/(t-\d)\/\d+\.log$/.exec(operation)?.[1] ?? []),
@@ -493,7 +491,7 @@ test('if a write to the volume failed, the next startup checks the logs', async 
     const failures: string[] = [];
     const options = { minLogsInBulk: 1, onDirectoryFailure: (directory: string) => void failures.push(directory) };
     const first = await opened([path!], options, testDependencies({ fileSystem: watched }));
-    appendEach(first.getOrCreate(T0, TOPIC_ID, defaultLogConfig), ['a']);
+    appendEach(first.getOrCreate(T0, TOPIC_ID, testLogConfig), ['a']);
     await first.close();
     assert.deepEqual(volumes, [{ openedAfter: 0, open: false }], 'one descriptor, opened before the first write');
     assert.ok(!existsSync(`${path}/.kafka_cleanshutdown`));
@@ -511,7 +509,7 @@ test('a partition with a corrupt partition.metadata is offline, and no new log r
   await withDirectories(2, async (paths) => {
     const first = await opened(paths);
     for (const partition of [0, 1]) {
-      appendEach(first.getOrCreate({ topic: 't', partition }, TOPIC_ID, defaultLogConfig), ['a']);
+      appendEach(first.getOrCreate({ topic: 't', partition }, TOPIC_ID, testLogConfig), ['a']);
     }
     const [broken] = paths.filter((path) => existsSync(`${path}/t-0`));
     await first.close();
@@ -519,14 +517,14 @@ test('a partition with a corrupt partition.metadata is offline, and no new log r
     const second = await opened(paths);
     assert.ok(second.directories().every(({ online }) => online));
     assert.equal(second.get(T0), undefined);
-    assert.throws(() => second.getOrCreate(T0, TOPIC_ID, defaultLogConfig, { isNew: true }), {
+    assert.throws(() => second.getOrCreate(T0, TOPIC_ID, testLogConfig, { isNew: true }), {
       code: 'STORAGE_FAILED',
     });
-    assert.equal(second.getOrCreate({ topic: 't', partition: 1 }, TOPIC_ID, defaultLogConfig).endOffset, 1);
+    assert.equal(second.getOrCreate({ topic: 't', partition: 1 }, TOPIC_ID, testLogConfig).endOffset, 1);
     await second.close();
     rmSync(`${broken}/t-0/partition.metadata`);
     const third = await opened(paths);
-    assert.equal(third.getOrCreate(T0, TOPIC_ID, defaultLogConfig).endOffset, 1, 'its records are available again');
+    assert.equal(third.getOrCreate(T0, TOPIC_ID, testLogConfig).endOffset, 1, 'its records are available again');
     await third.close();
   });
 });
@@ -543,7 +541,7 @@ test('flushes and checkpoints of high watermarks skip idle logs until they chang
         return isDone();
       });
     const untilWritten = (text: string) => advanceUntil(() => existsSync(file) && readFileSync(file, 'utf8') === text);
-    const log = manager.getOrCreate(T0, TOPIC_ID, defaultLogConfig);
+    const log = manager.getOrCreate(T0, TOPIC_ID, testLogConfig);
     appendEach(log, ['a', 'b']);
     log.updateHighWatermark(1);
     await untilWritten('0\n1\nt 0 1\n');
@@ -561,7 +559,7 @@ test('flushes and checkpoints of high watermarks skip idle logs until they chang
     log.updateHighWatermark(2);
     await untilWritten('0\n1\nt 0 2\n');
     appendEach(log, ['c']);
-    log.setConfig({ ...defaultLogConfig, flushMs: 500 });
+    log.setConfig({ ...testLogConfig, flushMs: 500 });
     clock.advance(1000);
     await until(() => log.recoveryPoint === 3);
     manager.delete(T0);
@@ -577,7 +575,7 @@ function addFolder(path: string, ...files: string[]): void {
 test('a folder without Kafka files is left alone, unless the metadata or a checkpoint names its partition', () =>
   withDirectories(1, async ([path]) => {
     const first = await opened([path!]);
-    appendEach(first.getOrCreate(T0, TOPIC_ID, defaultLogConfig), ['a']);
+    appendEach(first.getOrCreate(T0, TOPIC_ID, testLogConfig), ['a']);
     await first.close();
     rmSync(`${path}/t-0`, { recursive: true });
     for (const name of ['t-0', 'assigned-0', 'backup-20260101'])
@@ -596,7 +594,7 @@ test('a new partition sets aside the folders that have its name, in every direct
   withDirectories(2, async (paths) => {
     for (const path of paths) addFolder(`${path}/t-0`, 'notes.txt');
     const manager = await opened(paths);
-    appendEach(manager.getOrCreate(T0, TOPIC_ID, defaultLogConfig, { isNew: true }), ['a']);
+    appendEach(manager.getOrCreate(T0, TOPIC_ID, testLogConfig, { isNew: true }), ['a']);
     await manager.close();
     const restarted = await opened(paths, { isInMetadata: () => true });
     assert.equal(restarted.get(T0)?.endOffset, 1);

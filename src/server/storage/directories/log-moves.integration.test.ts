@@ -6,7 +6,7 @@ import { atDepth } from '../../../common/base/random-tests.test-support.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { appendEach, buildRecords, readAll } from '../log/log.test-support.ts';
 import { Log } from '../log/log.ts';
 import { withSchedulers } from '../schedulers.ts';
@@ -15,7 +15,7 @@ import type { LogManagerOptions } from './log-manager-options.ts';
 
 const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
 const T0 = { topic: 't', partition: 0 };
-const CONFIG = { ...defaultLogConfig, segmentBytes: 2000, fileDeleteDelayMs: 1000 };
+const CONFIG = { ...testLogConfig, segmentBytes: 2000, fileDeleteDelayMs: 1000 };
 
 interface World {
   readonly disk: SimulatedDisk;
@@ -218,6 +218,8 @@ test('a move can be cancelled, and ends when its topic is deleted', async () => 
   manager.move(T0, '/b');
   assert.ok(manager.delete(T0));
   assert.equal(copies(), 0);
+  // A copy is removed only after its running commit.
+  for (let turn = 0; turn < 50; turn++) await pass(world);
   world.clock.advance(2000);
   for (let turn = 0; turn < 50; turn++) await pass(world);
   const left = [...(world.disk.find('/b') as { entries: Map<string, unknown> }).entries.keys()];

@@ -3,13 +3,13 @@ import { readdirSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { buildBatch } from '../../../common/records/builder.ts';
 import { ControlType, controlKey, endTransactionValue } from '../../../common/records/control.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { buildRecords, FIRST_TIMESTAMP, testDependencies, withDirectory } from '../log/log.test-support.ts';
 import { Log } from '../log/log.ts';
 import { LogManager } from './log-manager.ts';
 
 const T0 = { topic: 't', partition: 0 };
-const CONFIG = { ...defaultLogConfig, retentionMs: -1 };
+const CONFIG = { ...testLogConfig, retentionMs: -1 };
 
 async function open(path: string): Promise<LogManager> {
   const manager = new LogManager({ directories: [path], nodeId: 1, configOf: () => CONFIG }, testDependencies());

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { seededRandom } from '../../../common/base/random.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { appendEach, testDependencies } from '../log/log.test-support.ts';
 import { LogManager } from './log-manager.ts';
 
@@ -10,12 +10,12 @@ const [TOPIC_ID, OTHER_ID] = ['ckhF3xLEQsqTd6aJf9KTaQ', 'dkhF3xLEQsqTd6aJf9KTaQ'
 const ORDERS = { topic: 'orders', partition: 0 };
 
 const logOf = (logs: LogManager, topic: string, id = TOPIC_ID) =>
-  logs.getOrCreate({ topic, partition: 0 }, id, defaultLogConfig);
+  logs.getOrCreate({ topic, partition: 0 }, id, testLogConfig);
 
 async function setUp(context: TestContext) {
   const disk = new SimulatedDisk({ random: seededRandom(1), rules: 'windows' });
   const open = async (): Promise<LogManager> => {
-    const options = { directories: ['/d'], nodeId: 1, configOf: () => defaultLogConfig };
+    const options = { directories: ['/d'], nodeId: 1, configOf: () => testLogConfig };
     const logs = new LogManager(options, { ...testDependencies(), fileSystem: disk.boot() });
     context.after(() => logs.close());
     await logs.open();

@@ -9,7 +9,7 @@ import type { FileCall, FileThreads } from '../../system/file-threads/file-call.
 import { simulatedFileThreads } from '../../system/file-threads/simulated-file-threads.test-support.ts';
 import { simulatedWriteThreads } from '../../system/file-threads/simulated-write-thread.test-support.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { HANG_MS } from '../files/directory-writer.ts';
 import { appendEach, buildRecords } from '../log/log.test-support.ts';
 import { Log } from '../log/log.ts';
@@ -20,7 +20,7 @@ const TOPIC_ID = 'ckhF3xLEQsqTd6aJf9KTaQ';
 const OTHER_ID = 'dkhF3xLEQsqTd6aJf9KTaQ';
 const T0 = { topic: 't', partition: 0 };
 const U0 = { topic: 'u', partition: 0 };
-const CONFIG = { ...defaultLogConfig, retentionMs: -1, fileDeleteDelayMs: 1000 };
+const CONFIG = { ...testLogConfig, retentionMs: -1, fileDeleteDelayMs: 1000 };
 
 async function start(disk = new SimulatedDisk({ random: seededRandom(1) }), metadataDirectory = '/m') {
   const clock = new SimulatedClock();
@@ -136,6 +136,8 @@ test('a move completes even if each fsync on the new disk takes a second', async
 
 test('a deferred file operation survives a long shortage of file descriptors, and keeps no closed file open', async () => {
   const { manager, disk, calls, pass } = await startWithLog();
+  // The commit of the log's records closes files too.
+  await pass(10);
   const file = manager.fileSystem.openReadOnly('/a/meta.properties');
   const kinds = new Set<string>();
   calls.durationMs = ({ kind }) => kinds.add(kind) && 50;
@@ -235,7 +237,7 @@ for (const [remedy, stuckPath] of [
 async function startBusyMove(seed: number) {
   const world = await start(new SimulatedDisk({ random: seededRandom(seed), mode: 'any' }));
   const { manager, calls, clock } = world;
-  manager.getOrCreate(T0, TOPIC_ID, { ...CONFIG, flushMessages: 1 });
+  manager.getOrCreate(T0, TOPIC_ID, CONFIG);
   calls.durationMs = ({ kind }) => (['sync', 'syncDirectory', 'replace', 'store'].includes(kind) ? 600 : 0);
   const counts = { sent: 0, durable: 0 };
   const producer = clock.every(50, () => {

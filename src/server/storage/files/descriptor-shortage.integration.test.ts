@@ -4,7 +4,7 @@ import type { SluiceError } from '../../../common/base/errors.ts';
 import { seededRandom } from '../../../common/base/random.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { InlineEngine } from '../cleaner/cleaning-engine.ts';
 import { readEntries } from '../cleaner/compaction.test-support.ts';
 import { defaultCleanerSettings, LogCleaner } from '../cleaner/log-cleaner.ts';
@@ -141,14 +141,14 @@ test('without file descriptors, startup reports the limit, and neither startup n
         {
           directories: ['/a', '/b'],
           nodeId: 1,
-          configOf: () => defaultLogConfig,
+          configOf: () => testLogConfig,
           onDirectoryFailure: (_, error) => failures.push(error),
         },
         dependencies,
       );
       const rejection = await finish(() => manager.open()).catch((error: SluiceError) => error);
       if (rejection === undefined) {
-        const log = manager.getOrCreate(id, 'ckhF3xLEQsqTd6aJf9KTaQ', defaultLogConfig);
+        const log = manager.getOrCreate(id, 'ckhF3xLEQsqTd6aJf9KTaQ', testLogConfig);
         assert.equal(log.endOffset, count);
         if (log.appender.appendAsLeader(batchOf('a'), { leaderEpoch: 0, origin: 'client' }).ok) count++;
         await finish(() => manager.close());
@@ -169,9 +169,9 @@ test('records, leader epochs and producer state stay consistent after a kill whi
   };
   const start = async (disk: SimulatedDisk) => {
     const { state, finish, dependencies } = shortage(-1, disk);
-    const manager = new LogManager({ directories: ['/a'], nodeId: 1, configOf: () => defaultLogConfig }, dependencies);
+    const manager = new LogManager({ directories: ['/a'], nodeId: 1, configOf: () => testLogConfig }, dependencies);
     await finish(() => manager.open());
-    const log = manager.getOrCreate({ topic: 't', partition: 0 }, 'ckhF3xLEQsqTd6aJf9KTaQ', defaultLogConfig);
+    const log = manager.getOrCreate({ topic: 't', partition: 0 }, 'ckhF3xLEQsqTd6aJf9KTaQ', testLogConfig);
     return { state, finish, log };
   };
   for (const crash of ['kill', 'losePower'] as const) {

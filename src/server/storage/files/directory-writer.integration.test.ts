@@ -15,7 +15,9 @@ import type { StartWriteThread, WriteThread, WriteThreadOptions } from '../../sy
 import { disk } from '../../system/files/disk.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
 import { memoryLimits } from '../../system/process/memory-limits.ts';
-import { defaultLogConfig, type LogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
+import type { LogConfig } from '../base/log-config.ts';
+import { JOURNAL_FILES } from '../base/log-files.ts';
 import { append as appendEntries, compactOnce, mark, readEntries } from '../cleaner/compaction.test-support.ts';
 import { defaultCleanerSettings } from '../cleaner/log-cleaner.ts';
 import { LogManager } from '../directories/log-manager.ts';
@@ -37,7 +39,7 @@ function append(log: Log, value = 'v'): AppendOutcome {
 }
 
 /** One log in each directory. */
-async function setUp(directories: readonly string[], config: LogConfig = defaultLogConfig) {
+async function setUp(directories: readonly string[], config: LogConfig = testLogConfig) {
   const random = seededRandom(1);
   const clock = new SimulatedClock();
   const simulated = new SimulatedDisk({ random });
@@ -71,7 +73,7 @@ async function setUp(directories: readonly string[], config: LogConfig = default
 
 test('the event loop does no I/O on a hung directory, and only that directory goes offline', async () => {
   const { manager, logs, jobMs, pass, simulated } = await setUp(['/a', '/b'], {
-    ...defaultLogConfig,
+    ...testLogConfig,
     segmentBytes: 100,
   });
   const [hanging, healthy] = logs;
@@ -92,7 +94,7 @@ test('the event loop does no I/O on a hung directory, and only that directory go
 });
 
 const COMPACTED: LogConfig = {
-  ...defaultLogConfig,
+  ...testLogConfig,
   compactPolicy: true,
   deletePolicy: false,
   minCleanableRatio: 0,
@@ -186,9 +188,9 @@ async function changeEverything(manager: LogManager, clock: SimulatedClock): Pro
     }
     await log.flush();
   };
-  create('plain', defaultLogConfig);
+  create('plain', testLogConfig);
   manager.delete({ topic: 'plain', partition: 0 });
-  const [plain, compacted] = [create('plain', defaultLogConfig), create('compacted', COMPACTED)];
+  const [plain, compacted] = [create('plain', testLogConfig), create('compacted', COMPACTED)];
   await Promise.all([fill(plain), fill(compacted)]);
   plain.truncateTo(3);
   await fill(plain);
@@ -243,7 +245,7 @@ test('whenever a disk freezes, the event loop does not write to it, the other di
       {
         directories: ['/a', '/b'],
         nodeId: 1,
-        configOf: (topic) => (topic === 'compacted' ? COMPACTED : defaultLogConfig),
+        configOf: (topic) => (topic === 'compacted' ? COMPACTED : testLogConfig),
       },
       withSchedulers({ fileSystem, clock, logger: silentLogger, random: seededRandom(2) }),
     );
@@ -262,7 +264,7 @@ function isInThread(): boolean {
 }
 
 test('retention rolls an expired active segment in a thread', async () => {
-  const { logs, pass, simulated } = await setUp(['/a', '/b'], { ...defaultLogConfig, retentionMs: 0 });
+  const { logs, pass, simulated } = await setUp(['/a', '/b'], { ...testLogConfig, retentionMs: 0 });
   const [log] = logs;
   log.appender.appendAsLeader(buildRecords({ values: ['old'], timestamp: 1 }), { leaderEpoch: 0, origin: 'client' });
   await Promise.all([log.flush(), pass(2000)]);
@@ -310,7 +312,7 @@ test('a new log avoids a directory that hangs', async () => {
   jobMs.set('/a', Number.POSITIVE_INFINITY);
   append(logs[0]);
   await pass(5000);
-  assert.equal(manager.getOrCreate({ topic: 't', partition: 2 }, TOPIC_ID, defaultLogConfig).directory, '/b/t-2');
+  assert.equal(manager.getOrCreate({ topic: 't', partition: 2 }, TOPIC_ID, testLogConfig).directory, '/b/t-2');
 });
 
 test('a process that is suspended during a write does not mistake its disk for a hung one', async (context) => {
@@ -338,17 +340,20 @@ for (const { kind, directories, bytes } of [
     const { manager, pass, simulated, fileSystem } = await setUp(directories);
     const logs = Array.from({ length: 200 }, (_, partition) => {
       manager.move({ topic: 'many', partition }, '/a');
-      return manager.getOrCreate({ topic: 'many', partition }, TOPIC_ID, defaultLogConfig);
+      return manager.getOrCreate({ topic: 'many', partition }, TOPIC_ID, testLogConfig);
     });
     // Only logs that have shared a write are staged in such numbers.
     for (const log of [...logs, ...logs]) assert.ok(append(log).ok);
     await pass(2000);
     assert.ok(fileSystem.exists(`/a/${RESERVE_FILE}`));
     const { usedBytes } = simulated;
+    const journalBytes = () => JOURNAL_FILES.reduce((sum, name) => sum + (fileSystem.sizeOf(`/a/${name}`) ?? 0), 0);
+    const journalBefore = journalBytes();
     simulated.capacityBytes = usedBytes;
     for (const log of logs) assert.ok(append(log, 'x'.repeat(bytes)).ok);
     await pass(500);
-    assert.equal(usedBytes - simulated.usedBytes, 2 ** 20);
+    // A full disk also releases journal files.
+    assert.equal(usedBytes - simulated.usedBytes, 2 ** 20 + journalBefore - journalBytes());
     assert.ok(logs.every((log) => log.nextOffset === 2 && !log.offline));
 
     simulated.capacityBytes *= 100;
@@ -380,7 +385,7 @@ test('a saturated disk applies backpressure without blocking the event loop, and
   const { backlog } = Log.partsOf(quiet).writer!;
   const value = 'x'.repeat(2 ** 20 - 100);
   const busy = Array.from({ length: 40 }, (_, partition) =>
-    manager.getOrCreate({ topic: 'busy', partition }, TOPIC_ID, defaultLogConfig),
+    manager.getOrCreate({ topic: 'busy', partition }, TOPIC_ID, testLogConfig),
   );
   jobMs.set('/a', 100);
   const producers = busy.map(async (log) => {
@@ -475,7 +480,7 @@ test('a sole log directory uses a writer thread only while its disk is slow', as
 
 test('a worker thread writes records, indexes and snapshots that the next startup finds', () =>
   withDirectory(async (path) => {
-    const config = { ...defaultLogConfig, segmentBytes: 4 * 2 ** 20, maxMessageBytes: 4 * 2 ** 20 };
+    const config = { ...testLogConfig, segmentBytes: 4 * 2 ** 20, maxMessageBytes: 4 * 2 ** 20 };
     const open = async (): Promise<[LogManager, Log]> => {
       const manager = new LogManager(
         { directories: [path], nodeId: 1, configOf: () => config, writerThread: 'always' },

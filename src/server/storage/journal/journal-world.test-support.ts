@@ -8,7 +8,8 @@ import { buildBatch } from '../../../common/records/builder.ts';
 import { simulatedFileThreads } from '../../system/file-threads/simulated-file-threads.test-support.ts';
 import { simulatedWriteThreads } from '../../system/file-threads/simulated-write-thread.test-support.ts';
 import { type CrashMode, SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig, type LogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
+import type { LogConfig } from '../base/log-config.ts';
 import { JOURNAL_FILES } from '../base/log-files.ts';
 import { readEntries } from '../cleaner/compaction.test-support.ts';
 import { defaultCleanerSettings } from '../cleaner/log-cleaner.ts';
@@ -53,7 +54,7 @@ export class JournalWorld {
     const random = seededRandom(options.seed ?? 1);
     this.disk = new SimulatedDisk({ random, mode: options.mode ?? 'any', delaysAsync: true });
     const limits = { segmentMs: NEVER_MS, retentionMs: -1, fileDeleteDelayMs: 1000 };
-    this.config = { ...defaultLogConfig, flushMessages: 1, ...limits, ...options.config };
+    this.config = { ...testLogConfig, ...limits, ...options.config };
   }
 
   static async started(options?: WorldOptions): Promise<JournalWorld> {

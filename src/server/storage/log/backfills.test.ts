@@ -74,7 +74,7 @@ test('changing retention.ms changes the hold, and retention.bytes ignores it', (
 });
 
 test('each expired batch extends the hold, until the segment rolls segment.ms after the first, even across a restart', async () => {
-  const { log: first, clock, files, reopen } = setUp();
+  const { log: first, clock, files, finish, reopen } = setUp();
   const inSeconds = () => buildRecords({ values: ['v'], timestamp: 1_700_000_000 });
   coordinate(first, inSeconds());
   clock.advance(6 * DAY_MS);
@@ -87,7 +87,7 @@ test('each expired batch extends the hold, until the segment rolls segment.ms af
   assert.equal(isRetentionDue({ ...unopened, summary }, lastMs + WEEK_MS), false);
   assert.equal(isRetentionDue({ ...unopened, summary }, lastMs + WEEK_MS + PRECISION_MS + 1), true);
   clock.advance(DAY_MS + 1);
-  coordinate(log, inSeconds());
+  await finish(coordinate(log, inSeconds()).durable);
   assert.deepEqual(baseOffsets(log), [0, 2]);
   assert.equal(startAfterRetention(log, lastMs + WEEK_MS), 0);
   assert.equal(startAfterRetention(log, lastMs + WEEK_MS + PRECISION_MS + 1), 2);
@@ -95,7 +95,7 @@ test('each expired batch extends the hold, until the segment rolls segment.ms af
 });
 
 test('the hold is durable when the batch is', async () => {
-  const { log, aged, finish, takeIo } = setUp({ flushMessages: 1 });
+  const { log, aged, finish, takeIo } = setUp();
   await finish(coordinate(log, aged(0)).durable);
   takeIo();
   await finish(coordinate(log, aged(30 * DAY_MS)).durable);

@@ -123,7 +123,7 @@ describe('a flush', () => {
   });
 
   test('required by flush.messages leaves out the leader epochs, for which the recovery point still waits', async () => {
-    const fixture = logFixture({ flushMessages: 1 });
+    const fixture = logFixture();
     const { log, faults, finish } = fixture;
     faults.set('create leader-epoch-checkpoint.async.tmp', 'ENOSPC');
     assert.deepEqual(await flushedFiles(fixture, () => produce(log).durable), [
@@ -141,7 +141,7 @@ describe('a flush', () => {
   });
 
   test('required by flush.messages does not wait for a running flush to write the leader epochs', async (context) => {
-    const { log, fileSystem, run } = filledLog(1, { flushMessages: 1 });
+    const { log, fileSystem, run } = filledLog(1);
     context.mock.method(fileSystem, 'replaceFileAsync', () => new Promise(() => undefined));
     const flushed = log.flush();
     await run();
@@ -547,7 +547,7 @@ test('a flush that starts during another one waits for it, even if it has nothin
 
 test('three logs of a directory fsync at a time, and the appends to a waiting log share its fsync', async () => {
   const { disk, clock, run, dependencies, takeIo } = logFixture();
-  const logs = Array.from({ length: 4 }, (_, index) => newLog(`/u-${index}`, { flushMessages: 1 }, dependencies));
+  const logs = Array.from({ length: 4 }, (_, index) => newLog(`/u-${index}`, {}, dependencies));
   for (const log of logs) appendEach(log, ['a']);
   await run();
   disk.syncDelay = () => new Promise((resolve) => clock.after(10, resolve));
@@ -562,7 +562,7 @@ test('three logs of a directory fsync at a time, and the appends to a waiting lo
 });
 
 test('the fsyncs of a wide topic do not hold up those of another topic', async () => {
-  const { disk, clock, run, dependencies, log: model } = logFixture({ flushMessages: 1 });
+  const { disk, clock, run, dependencies, log: model } = logFixture();
   const create = (topic, partition) =>
     createLog({ directory: `/${topic}-${partition}`, topic, partition, config: model.config }, dependencies);
   const wide = Array.from({ length: 100 }, (_, partition) => create('wide', partition));

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { type LogFields, type Logger, silentLogger } from '../../../common/base/logging/logger.ts';
 import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { UNFLUSHED } from '../base/log-config.test-support.ts';
 import type { LogConfig } from '../base/log-config.ts';
 import { type FailingDisk, failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { openLog } from '../recovery/open-log.ts';
@@ -194,7 +195,7 @@ test('an index that cannot be written does not fail appends, and is complete whe
 });
 
 test('a failed fsync takes the log offline immediately and is not retried', async () => {
-  await withFailingLog({ flushMessages: 1 }, async ({ log, disk }) => {
+  await withFailingLog({}, async ({ log, disk }) => {
     disk.faults.push({ operation: 'sync', suffix: '.log', code: 'EIO' });
     const outcome = append(log);
     assert.ok(outcome.ok && outcome.durable !== undefined);
@@ -210,7 +211,7 @@ test('a failed fsync takes the log offline immediately and is not retried', asyn
 });
 
 test('concurrent appends share one fsync', async () => {
-  await withFailingLog({ flushMessages: 1 }, async ({ log, disk }) => {
+  await withFailingLog({}, async ({ log, disk }) => {
     const waits: Promise<void>[] = [];
     for (let index = 0; index < 50; index++) {
       const outcome = append(log);
@@ -224,7 +225,7 @@ test('concurrent appends share one fsync', async () => {
 });
 
 test('a duplicate batch is acknowledged no earlier than the original', async () => {
-  await withFailingLog({ flushMessages: 1 }, async ({ log }) => {
+  await withFailingLog({}, async ({ log }) => {
     const send = () =>
       log.appender.appendAsLeader(buildRecords({ values: ['a'], producerId: 7, producerEpoch: 0, baseSequence: 0 }), {
         leaderEpoch: 0,
@@ -242,7 +243,7 @@ test('a duplicate batch is acknowledged no earlier than the original', async () 
 });
 
 test('the recovery point stays below batches that were appended during the fsync', async () => {
-  await withFailingLog({}, async ({ log, disk }) => {
+  await withFailingLog(UNFLUSHED, async ({ log, disk }) => {
     appendEach(log, ['a']);
     const first = log.flush();
     while (!disk.operations.some((operation) => operation.startsWith('sync'))) await new Promise(setImmediate);

@@ -7,7 +7,7 @@ import { type BatchHeader, BatchWriter } from '../../../common/records/builder.t
 import { CODECS } from '../../../common/records/compression/codecs.ts';
 import { setMaxTimestamp } from '../../../common/records/patch-batch.ts';
 import { openRecords } from '../../../common/records/reader.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { compactOnce } from '../cleaner/compaction.test-support.ts';
 import { openLog } from '../recovery/open-log.ts';
 import { TIME_ENTRY_BYTES } from '../segment/time-index.ts';
@@ -38,7 +38,7 @@ function followWithoutMax(log: Log, timestamp: number): void {
 }
 
 function reopen(directory: string, cleanShutdown: boolean): Promise<Log> {
-  const config = { ...defaultLogConfig, ...CONFIG };
+  const config = { ...testLogConfig, ...CONFIG };
   return openLog({ directory, topic: 't', partition: 0, config, cleanShutdown }, testDependencies());
 }
 

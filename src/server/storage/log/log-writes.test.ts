@@ -150,7 +150,7 @@ test('on a nearly full disk, an append reports the failure of its write synchron
 });
 
 test('a flush covers pending records, and fails if their write does', async () => {
-  const { log, clock, disk } = setUp({ flushMessages: 1 });
+  const { log, clock, disk } = setUp();
   const settle = async (outcome: AppendOutcome): Promise<void> => {
     assert.ok(outcome.ok && outcome.durable !== undefined);
     do await new Promise(setImmediate);
@@ -182,6 +182,11 @@ function randomAppend(log: Log, random: Random, timestamp: number): [Buffer, Lea
   return [buildRecords({ values, timestamp, ...producer }), { leaderEpoch, origin: 'client' }];
 }
 
+/** Promises are equal only if they are the same object. */
+function comparable(outcome: AppendOutcome): unknown {
+  return outcome.ok ? { ...outcome, durable: outcome.durable !== undefined } : outcome;
+}
+
 function stateOf(log: Log): unknown {
   const { segments, snapshots } = Log.partsOf(log);
   return {
@@ -204,7 +209,7 @@ test('a log with deferred or threaded writes has the same outcomes and content a
       const [bytes, options] = randomAppend(atOnce, random, FIRST_TIMESTAMP + step);
       assert.equal(later.producers.hasAppended(bytes), atOnce.producers.hasAppended(bytes));
       const expected = atOnce.appender.appendAsLeader(Buffer.from(bytes), options);
-      assert.deepEqual(later.appender.appendAsLeader(bytes, options, 'batched'), expected);
+      assert.deepEqual(comparable(later.appender.appendAsLeader(bytes, options, 'batched')), comparable(expected));
       bytes.fill(0);
       const choice = random.below(100);
       const end = Math.max(0, atOnce.endOffset - random.below(5));

@@ -6,15 +6,17 @@ import { type Clock, systemClock } from '../../../common/base/clock.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import { silentLogger } from '../../../common/base/logging/logger.ts';
 import { seededRandom } from '../../../common/base/random.ts';
+import { SimulatedClock } from '../../../common/base/simulated-clock.test-support.ts';
 import type { Offset } from '../../../common/base/units.ts';
 import { batchBytes, lastOffset } from '../../../common/records/batch.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
 import { disk } from '../../system/files/disk.ts';
 import { makeTemporaryDirectory } from '../../system/files/temporary-directory.ts';
-import { defaultLogConfig, type LogConfig } from '../base/log-config.ts';
+import { testLogConfig, UNFLUSHED } from '../base/log-config.test-support.ts';
+import type { LogConfig } from '../base/log-config.ts';
 import { createLog } from '../recovery/open-log.ts';
 import { withSchedulers } from '../schedulers.ts';
-import type { Log } from './log.ts';
+import { Log } from './log.ts';
 import type { LogDependencies } from './log-context.ts';
 
 export async function withDirectory(run: (directory: string) => Promise<void>): Promise<void> {
@@ -39,9 +41,29 @@ export function testDependencies(parts: { fileSystem?: FileSystem; clock?: Clock
 export function newLog(directory: string, config: Partial<LogConfig> = {}, dependencies = testDependencies()): Log {
   const topicId = 'ckhF3xLEQsqTd6aJf9KTaQ';
   return createLog(
-    { directory, topic: 't', partition: 0, topicId, config: { ...defaultLogConfig, ...config } },
+    { directory, topic: 't', partition: 0, topicId, config: { ...testLogConfig, ...config } },
     dependencies,
   );
+}
+
+/** Writes the staged batches, and waits until their group commit has ended and the partition has learned of it. */
+export async function finishCommit(log: Log): Promise<void> {
+  const { clock, commits } = Log.partsOf(log);
+  log.writes.writeNow();
+  await new Promise(setImmediate);
+  const isSimulated = clock instanceof SimulatedClock;
+  while (isSimulated ? clock.endTurn() : commits.pending !== undefined) {
+    if (!isSimulated) await commits.pending;
+    await new Promise(setImmediate);
+  }
+}
+
+/** Adds the records that a log has before its test begins. Like those of a reopened log, they wait for no commit. */
+export function preload(log: Log, batches: readonly Buffer[]): void {
+  const { config } = log;
+  log.setConfig({ ...config, ...UNFLUSHED });
+  for (const batch of batches) assert.ok(log.appender.appendAsFollower(batch).ok);
+  log.setConfig(config);
 }
 
 export interface RecordsSpec {

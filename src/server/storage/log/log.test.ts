@@ -6,6 +6,7 @@ import * as batch from '../../../common/records/batch.ts';
 import { attributes, codecOf } from '../../../common/records/batch.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
 import { CODECS } from '../../../common/records/compression/codecs.ts';
+import { UNFLUSHED } from '../base/log-config.test-support.ts';
 import { data, marker, plain } from '../producers/producers.test-support.ts';
 import { openLog } from '../recovery/open-log.ts';
 import { epochsBetween, LeaderEpochs } from './leader-epochs.ts';
@@ -34,6 +35,7 @@ test('a read returns the bytes that were appended, with offset and epoch set', a
     const log = newLog(directory);
     const sent = buildRecords({ values: ['a', 'b', 'c'] });
     const outcome = log.appender.appendAsLeader(sent, { leaderEpoch: 7, origin: 'client' });
+    assert.ok(outcome.ok && outcome.durable instanceof Promise);
     assert.deepEqual(outcome, {
       ok: true,
       firstOffset: 0,
@@ -41,8 +43,9 @@ test('a read returns the bytes that were appended, with offset and epoch set', a
       appendTimeMs: -1,
       startOffset: 0,
       duplicate: false,
-      durable: undefined,
+      durable: outcome.durable,
     });
+    await outcome.durable;
     log.appender.appendAsLeader(buildRecords({ values: ['d'] }), { leaderEpoch: 7, origin: 'client' });
     const bytes = readAll(log, 0);
     assert.deepEqual(bytes.subarray(0, sent.length), sent);
@@ -102,7 +105,7 @@ test('a read outside of the log is rejected and a read at its end returns nothin
 
 test('everything appended before a flush is durable after it, even if a segment is closed meanwhile', async () => {
   await withDirectory(async (directory) => {
-    const log = newLog(directory);
+    const log = newLog(directory, UNFLUSHED);
     for (let round = 0; round < 5; round++) {
       appendEach(log, ['a', 'b']);
       const { endOffset } = log;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { UNFLUSHED } from '../base/log-config.test-support.ts';
 import { maxSegmentMs } from '../base/log-config.ts';
 import { data, plain } from '../producers/producers.test-support.ts';
 import { appendEach, FIRST_TIMESTAMP, readAll } from './log.test-support.ts';
@@ -109,7 +110,7 @@ for (const [name, config, prepare, synced] of [
 describe('in a log that fsyncs each write', () => {
   /** Its segment is full and flushed, and an asynchronous fsync takes 5 ms. */
   async function dueForRoll() {
-    const fixture = filledLog(4, { flushMessages: 1 });
+    const fixture = filledLog(4);
     const { log, disk, clock, finish, takeIo } = fixture;
     await finish(log.flush());
     disk.syncDelay = () => new Promise((resolve) => clock.after(5, resolve));
@@ -240,7 +241,7 @@ describe('gaps between segments', () => {
 });
 
 test('an empty segment accepts any batch without a roll or a flush, regardless of its age', async () => {
-  const { log, run, takeIo } = logFixture({ segmentBytes: 10, segmentMs: 10, delaysDelivery: true });
+  const { log, run, takeIo } = logFixture({ ...UNFLUSHED, segmentBytes: 10, segmentMs: 10, delaysDelivery: true });
   await run(100);
   assert.ok(coordinate(log).ok);
   await run();

@@ -4,7 +4,7 @@ import type { FileSystem } from '../../../common/base/files/file-system.ts';
 import { silentLogger } from '../../../common/base/logging/logger.ts';
 import { seededRandom } from '../../../common/base/random.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { LogMove } from '../directories/log-move.ts';
 import { openLog } from '../recovery/open-log.ts';
 import { appendEach, buildRecords, JumpingClock, newLog, testDependencies } from './log.test-support.ts';
@@ -61,7 +61,7 @@ test('after a crash at any step of initialization from tiered storage, a log is 
         if (disk.isUp) throw error;
       }
       if (mode !== 'kill') disk.losePower();
-      const options = { directory: '/t-0', topic: 't', partition: 0, config: { ...defaultLogConfig, tier } };
+      const options = { directory: '/t-0', topic: 't', partition: 0, config: { ...testLogConfig, tier } };
       const opened = await openLog(options, dependenciesOf(disk.boot()));
       const hasSkipped = opened.endOffset > start.startOffset;
       outcomes.add(hasSkipped);

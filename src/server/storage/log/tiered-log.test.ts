@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { AssertionError } from '../../../common/base/assert.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { plain } from '../producers/producers.test-support.ts';
 import { openLog } from '../recovery/open-log.ts';
 import { appendEach, FIRST_TIMESTAMP, newLog, testDependencies, withDirectory } from './log.test-support.ts';
@@ -184,7 +184,7 @@ test('on a full disk, an expired segment rolls only if it is large, the only one
 
 test('retention and compaction are suspended until it is known whether the log has tiered records', () => {
   const assumed = { ...tier, isAssumed: true };
-  const untiered = { ...defaultLogConfig, compactPolicy: true };
+  const untiered = { ...testLogConfig, compactPolicy: true };
   for (const [decision, start] of [
     [undefined, 4],
     [{ deletesTierOnDisable: true }, 4],

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { UNFLUSHED } from '../base/log-config.test-support.ts';
 import { data, marker, plain } from '../producers/producers.test-support.ts';
 import { appendEach, FIRST_TIMESTAMP } from './log.test-support.ts';
 import {
@@ -44,7 +45,7 @@ for (const mode of ['never', 'always']) {
     }
 
     test('the rollback of a failed write is durable before the next write', async () => {
-      const { log, faults, takeIo, run } = logFixture({}, mode);
+      const { log, faults, takeIo, run } = logFixture(UNFLUSHED, mode);
       faults.set('write 0.log', 'EAGAIN');
       coordinate(log);
       await run(1);
@@ -138,7 +139,7 @@ test('deleting a log drops the records of an in-flight write without waiting for
 });
 
 test('a rejected append does not require a flush of the records before it', () => {
-  const { log, diskSpace } = filledLog(2);
+  const { log, diskSpace } = filledLog(2, UNFLUSHED);
   log.setConfig({ ...log.config, flushMessages: 1 });
   diskSpace.isFull = true;
   assert.deepEqual([produce(log).ok, log.committableOffset], [false, 2]);
@@ -146,7 +147,7 @@ test('a rejected append does not require a flush of the records before it', () =
 
 test('records that replace dropped or truncated ones get their own required flush', async () => {
   for (const remove of [({ log }) => log.truncateTo(0), ({ faults }) => faults.set('write 0.log', 'EAGAIN')]) {
-    const { log, faults, run } = logFixture({ flushMessages: 1 });
+    const { log, faults, run } = logFixture();
     produce(log);
     remove({ log, faults });
     await run();

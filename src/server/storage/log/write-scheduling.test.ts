@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { AssertionError } from '../../../common/base/assert.ts';
 import { IoBatch } from '../../../common/base/scheduling/io-batch.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
+import { UNFLUSHED } from '../base/log-config.test-support.ts';
 import { data, marker, plain } from '../producers/producers.test-support.ts';
 import { appendEach, FIRST_TIMESTAMP, newLog, readAll } from './log.test-support.ts';
 import { Log } from './log.ts';
@@ -144,7 +145,7 @@ describe('the writer thread', () => {
   }
 
   test('a write that finishes after an fsync needs another fsync', async () => {
-    const { log, run, takeIo } = logFixture({}, 'always');
+    const { log, run, takeIo } = logFixture(UNFLUSHED, 'always');
     appendEach(log, ['v']);
     void log.flush();
     produce(log);
@@ -315,7 +316,7 @@ describe('blocked writes', () => {
   });
 
   test('a log in another directory takes over the staged batches and their waiters', async () => {
-    const [from, to] = [logFixture({ flushMessages: 1 }, 'always'), logFixture()];
+    const [from, to] = [logFixture({}, 'always'), logFixture()];
     Object.assign(from.writer.backlog, { maxAdmittedBytes: 1 });
     writeControls(from.log).blockUntil(new Promise(() => undefined));
     const { durable } = produce(from.log, data());

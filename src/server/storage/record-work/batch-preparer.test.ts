@@ -7,12 +7,13 @@ import { BATCH_HEADER_BYTES } from '../../../common/records/batch.ts';
 import { buildBatch } from '../../../common/records/builder.ts';
 import { CODECS, compress } from '../../../common/records/compression/codecs.ts';
 import { withRecordBytes } from '../../../common/records/recompress.ts';
-import { defaultLogConfig, type LogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
+import type { LogConfig } from '../base/log-config.ts';
 import { withSchedulers } from '../schedulers.ts';
 import { BatchPreparer, MAX_GROWTH_BYTES } from './batch-preparer.ts';
 import { isSurelyQuick, recordCostUs } from './record-cost.ts';
 
-const config: LogConfig = { ...defaultLogConfig, compression: { codec: CODECS.none } };
+const config: LogConfig = { ...testLogConfig, compression: { codec: CODECS.none } };
 
 /** Batches of zeros, for a topic that stores them uncompressed. */
 function prepare(count: number, valueBytes: number, onLaterWork?: (workMs: number) => void) {
@@ -21,7 +22,7 @@ function prepare(count: number, valueBytes: number, onLaterWork?: (workMs: numbe
     records: [{ key: null, value: Buffer.alloc(valueBytes), timestamp: 1 }],
   });
   const costUs = recordCostUs(config, sent, 1);
-  assert.equal(recordCostUs({ ...defaultLogConfig, validatesRecords: false }, sent, 1), 0);
+  assert.equal(recordCostUs({ ...testLogConfig, validatesRecords: false }, sent, 1), 0);
   const batches = Array.from({ length: count }, () => ({
     records: Buffer.from(sent),
     config,
@@ -46,7 +47,7 @@ test('a small request cannot exhaust memory with prepared batches that are waiti
 
 test('only valid batches that decompress to little data and keep their codec are validated on the fast path', () => {
   const preparer = new BatchPreparer(withSchedulers({ clock: systemClock }));
-  const passes = ({ key = Buffer.of(1) as Buffer | null, valueBytes = 1000, count = 1, topic = defaultLogConfig }) => {
+  const passes = ({ key = Buffer.of(1) as Buffer | null, valueBytes = 1000, count = 1, topic = testLogConfig }) => {
     const records = buildBatch({
       codec: CODECS.gzip,
       records: [{ key, value: Buffer.alloc(valueBytes), timestamp: 1 }],
@@ -68,7 +69,7 @@ test('a compressed batch with wrong offsets is not compressed again in the turn 
     lastOffsetDelta: 1,
   });
   const batches = [
-    { records, config: defaultLogConfig, costUs: recordCostUs(defaultLogConfig, records, 1), logger: silentLogger },
+    { records, config: testLogConfig, costUs: recordCostUs(testLogConfig, records, 1), logger: silentLogger },
   ];
   const preparer = new BatchPreparer(withSchedulers({ clock: systemClock }));
   assert.equal(preparer.tryValidate(batches, 9), undefined);
@@ -82,8 +83,8 @@ test('a compressed batch with wrong offsets is not compressed again in the turn 
 
 const costly = (records: Buffer) => ({
   records,
-  config: defaultLogConfig,
-  costUs: recordCostUs(defaultLogConfig, records, 1),
+  config: testLogConfig,
+  costUs: recordCostUs(testLogConfig, records, 1),
   logger: silentLogger,
 });
 
@@ -138,7 +139,7 @@ test('an uncompressed batch of the maximum size with records of 100 bytes stays 
 });
 
 test('an uncompressed batch of 8 MB stays on the fast path only if one well-formed value fills it', () => {
-  const topic = { ...defaultLogConfig, maxMessageBytes: 1e7 };
+  const topic = { ...testLogConfig, maxMessageBytes: 1e7 };
   const isQuick = (records: Buffer) => {
     const costUs = recordCostUs(topic, records, 1);
     assert.ok(costUs > 0);

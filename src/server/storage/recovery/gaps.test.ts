@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../../common/base/random.ts';
 import { SimulatedDisk } from '../../system/files/simulated-disk.test-support.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { offsetFileName } from '../base/log-files.ts';
 import { append, compactOnce, readBatches } from '../cleaner/compaction.test-support.ts';
 import { buildRecords, FIRST_TIMESTAMP, JumpingClock, testDependencies } from '../log/log.test-support.ts';
@@ -49,7 +49,7 @@ class Stored {
   }
 
   #options(compactPolicy: boolean) {
-    const config = { ...defaultLogConfig, segmentBytes: 2 * batchAt(0).length, compactPolicy, minCleanableRatio: 0 };
+    const config = { ...testLogConfig, segmentBytes: 2 * batchAt(0).length, compactPolicy, minCleanableRatio: 0 };
     return { directory: '/data/t-0', topic: 't', partition: 0, config };
   }
 }

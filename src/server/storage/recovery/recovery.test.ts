@@ -3,13 +3,13 @@ import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, truncate
 import { test } from 'node:test';
 import { atDepth } from '../../../common/base/random-tests.test-support.ts';
 import { batchBytes } from '../../../common/records/batch.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { failingDisk } from '../directories/failing-file-system.test-support.ts';
 import { appendEach, buildRecords, newLog, readAll, testDependencies, withDirectory } from '../log/log.test-support.ts';
 import { Log } from '../log/log.ts';
 import { type OpenLogOptions, openLog } from './open-log.ts';
 
-const CONFIG = { ...defaultLogConfig, segmentBytes: 1500, indexIntervalBytes: 200 };
+const CONFIG = { ...testLogConfig, segmentBytes: 1500, indexIntervalBytes: 200 };
 const SEGMENT = '00000000000000000000';
 
 /** Writes forty batches to several segments and shuts down cleanly. */
@@ -372,19 +372,19 @@ test('recovery skips data that was durable at the last clean shutdown', async ()
     const first = newLog(directory);
     appendEach(first, ['a'.repeat(5000), 'b', 'c'.repeat(5000)], { timestamp: 1_700_000_009_000 });
     await first.close();
-    const second = await reopen(directory, { config: defaultLogConfig, recoveryPoint: 3, cleanShutdown: true });
+    const second = await reopen(directory, { config: testLogConfig, recoveryPoint: 3, cleanShutdown: true });
     appendEach(second, ['d', 'e']);
     second.abandon();
     const content = readFileSync(`${directory}/${SEGMENT}.log`);
     // Recovery does not check this batch, so it does not find a bit that flipped after the clean shutdown.
     content[100]! ^= 1;
     writeFileSync(`${directory}/${SEGMENT}.log`, content);
-    const log = await reopen(directory, { config: defaultLogConfig, recoveryPoint: 3 });
+    const log = await reopen(directory, { config: testLogConfig, recoveryPoint: 3 });
     assert.equal(log.endOffset, 5);
     assert.deepEqual(readAll(log, 0), content);
     assert.equal((await log.reader.maxTimestampOffset())?.timestamp, 1_700_000_009_000);
     await log.close();
-    const doubted = await reopen(directory, { config: defaultLogConfig, recoveryPoint: 0 });
+    const doubted = await reopen(directory, { config: testLogConfig, recoveryPoint: 0 });
     assert.equal(doubted.endOffset, 0, 'with a lower recovery point everything is checked');
     await doubted.close();
   });
@@ -392,7 +392,7 @@ test('recovery skips data that was durable at the last clean shutdown', async ()
 
 test('a recovery checks the whole segment if an index is corrupt', async () => {
   await withDirectory(async (directory) => {
-    const config = { ...defaultLogConfig, indexIntervalBytes: 10 };
+    const config = { ...testLogConfig, indexIntervalBytes: 10 };
     const first = newLog(directory, config);
     appendEach(first, ['a', 'b', 'c', 'd']);
     await first.close();

@@ -5,14 +5,14 @@ import { buildBatch } from '../../../common/records/builder.ts';
 import { ControlType, controlKey, endTransactionValue } from '../../../common/records/control.ts';
 import { disk } from '../../system/files/disk.ts';
 import { makeTemporaryDirectory } from '../../system/files/temporary-directory.ts';
-import { defaultLogConfig } from '../base/log-config.ts';
+import { testLogConfig } from '../base/log-config.test-support.ts';
 import { LogManager } from '../directories/log-manager.ts';
 import { appendEach, buildRecords, FIRST_TIMESTAMP, testDependencies } from '../log/log.test-support.ts';
 import { Log } from '../log/log.ts';
 import { type Finding, type VerifySummary, verifyDirectory } from './verify.ts';
 
 const TOPIC = { topic: 'orders', partition: 0 };
-const CONFIG = { ...defaultLogConfig, segmentBytes: 1200, indexIntervalBytes: 200, retentionMs: -1 };
+const CONFIG = { ...testLogConfig, segmentBytes: 1200, indexIntervalBytes: 200, retentionMs: -1 };
 const FIRST = '00000000000000000000';
 
 function managerOf(directory: string): LogManager {

@@ -12,7 +12,7 @@ import { loadBrokerConfig } from '../../config/load-broker-config.ts';
 import { emptyImage } from '../../metadata/image.ts';
 import { SimulatedBucket } from '../../object-store/simulated-object-store.test-support.ts';
 import type { ArchivedPartition } from '../../replication/partition-roles.ts';
-import { defaultLogConfig } from '../../storage/base/log-config.ts';
+import { testLogConfig } from '../../storage/base/log-config.test-support.ts';
 import { testDependencies } from '../../storage/log/log.test-support.ts';
 import { createLog } from '../../storage/recovery/open-log.ts';
 import { objectName } from '../../storage/remote/object-names.ts';
@@ -83,7 +83,7 @@ async function removesOldSegment(test: TestContext, { isConfirmed = true, follow
   const { context, isRemoved } = await withSegment(test, { isConfirmed });
   const tier = { localRetentionMs: 1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: -1, isCopyDisabled: false };
   const log = createLog(
-    { ...PARTITION, directory: '/events-0', startOffset: START_OFFSET, config: { ...defaultLogConfig, tier } },
+    { ...PARTITION, directory: '/events-0', startOffset: START_OFFSET, config: { ...testLogConfig, tier } },
     testDependencies({ fileSystem: new SimulatedDisk({ random: seededRandom(1) }).boot() }),
   );
   log.hosting.listeners.writeStartOffset = async () => true;

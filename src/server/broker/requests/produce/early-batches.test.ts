@@ -7,7 +7,7 @@ import { recordingLogger } from '../../../../common/network/loopback.test-suppor
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Partition } from '../../../replication/partition.ts';
 import { SOLE_REPLICA } from '../../../replication/sole-replica.test-support.ts';
-import { defaultLogConfig } from '../../../storage/base/log-config.ts';
+import { testLogConfig } from '../../../storage/base/log-config.test-support.ts';
 import { buildRecords } from '../../../storage/log/log.test-support.ts';
 import { createLog } from '../../../storage/recovery/open-log.ts';
 import { withSchedulers } from '../../../storage/schedulers.ts';
@@ -36,7 +36,7 @@ test('a batch that is never retried blocks its producer only temporarily, and no
 function start({ hasOtherBrokers }: { hasOtherBrokers: boolean }) {
   const [clock, random, topicId] = [new SimulatedClock(), seededRandom(1), 'qqqqqqqqqqqqqqqqqqqqqg'];
   const log = createLog(
-    { directory: '/a-0', topic: 'a', partition: 0, config: defaultLogConfig, topicId },
+    { directory: '/a-0', topic: 'a', partition: 0, config: testLogConfig, topicId },
     withSchedulers({ fileSystem: new SimulatedDisk({ random }).boot(), clock, logger: silentLogger, random }),
   );
   const state = { leader: 1, leaderEpoch: 0, partitionEpoch: 0, replicas: [1, 2], inSyncReplicas: [1, 2] };

@@ -142,7 +142,7 @@ describe('an assignment', () => {
   });
 
   it('that is written after the next rebalance has started is dropped', async () => {
-    const broker = await SimulatedGroupBroker.create({ log: { flushMessages: 1 }, holdsDisk: true });
+    const broker = await SimulatedGroupBroker.create({ holdsDisk: true });
     const settleAll = async (): Promise<void> => {
       await broker.settle();
       while (broker.disk.pending > 0) {

@@ -55,7 +55,7 @@ describe('a member that retries a request before the response arrives', () => {
   });
 
   it('gets the assignment of its first SyncGroup if it is the leader, even after a restart', async () => {
-    const broker = await SimulatedGroupBroker.create({ log: { flushMessages: 1 }, holdsDisk: true });
+    const broker = await SimulatedGroupBroker.create({ holdsDisk: true });
     const joining = join(broker);
     await releaseDisk(broker);
     await broker.advance(6500);
@@ -80,7 +80,7 @@ describe('a member with a pending request', () => {
   });
 
   it('gets an error when its new group cannot be written', async () => {
-    const broker = await SimulatedGroupBroker.create({ log: { flushMessages: 1 }, holdsDisk: true });
+    const broker = await SimulatedGroupBroker.create({ holdsDisk: true });
     const requests = [join(broker), join(broker)];
     // Longer than offsets.commit.timeout.ms.
     await broker.advance(5500);

@@ -92,7 +92,6 @@ it('a group has one owner per partition, keeps every commit and becomes stable w
   const runOnce = async (seed: number): Promise<void> => {
     const broker = await SimulatedGroupBroker.create({
       seed,
-      log: { flushMessages: 1 },
       config: { 'group.initial.rebalance.delay.ms': '1000' },
     });
     const run = new GroupRun(broker);

@@ -58,7 +58,7 @@ async function consumer(broker: SimulatedGroupBroker): Promise<{ memberId: strin
 
 describe('committed offsets', () => {
   it('survive every kind of restart when they are acknowledged and flushed', async () => {
-    const broker = await SimulatedGroupBroker.create({ log: { flushMessages: 1 } });
+    const broker = await SimulatedGroupBroker.create();
     for (const how of ['unload', 'kill', 'losePower'] as const) {
       for (let offset = 1; offset <= 3; offset++) assert.equal(await commit(broker, offset), 'NONE');
       await broker.reload(how);
@@ -68,7 +68,7 @@ describe('committed offsets', () => {
   });
 
   it('are acknowledged and fetched only after they are flushed', async () => {
-    const broker = await SimulatedGroupBroker.create({ log: { flushMessages: 1 }, holdsDisk: true });
+    const broker = await SimulatedGroupBroker.create({ holdsDisk: true });
     const completed: string[] = [];
     const request = { groupId: 'g', memberId: null, memberEpoch: -1, topics: null };
     void broker.coordinator.commitOffsets(commitRequest(5), 9).then(() => completed.push('commit'));
@@ -309,6 +309,7 @@ describe('transactional offsets', () => {
     broker.log.maintenance.roll();
     appendTransactional(broker, 9);
     broker.log.maintenance.roll();
+    await broker.settle();
     const compaction = await broker.immediately(compactOnce(broker.log, broker.clock));
     assert.equal(compaction?.upTo, 5, 'only the first segment is below the open transaction');
     assert.equal(compaction.recordsKept, 3, 'one offset and two markers');
