@@ -47,9 +47,12 @@ async function setUp(context: TestContext, { brokers = 1, partitions = 1 } = {})
   const database = new (createRequire(join(project, 'totals.mjs'))('pg').Pool)({ ...postgres.settings, options });
   context.after(() => Promise.all([database.end(), cluster.close()]));
   await database.query(`CREATE SCHEMA ${schema}; ${read('schema.sql')}`);
-  const start = (UNTIL = 'forever') => {
+  const start = (UNTIL = 'forever', source = read('totals.mjs')) => {
     const env = { ...postgres.environment, PGOPTIONS: options, PGAPPNAME: schema, BROKERS: cluster.bootstrapServers };
-    const child = spawn(process.execPath, ['totals.mjs'], { cwd: project, env: { ...env, UNTIL } });
+    const child = spawn(process.execPath, ['--input-type=module', '--eval', source], {
+      cwd: project,
+      env: { ...env, UNTIL },
+    });
     endWithThisProcess(child);
     context.after(() => child.kill('SIGKILL'));
     const ended = Promise.all([once(child, 'exit'), text(child.stderr)]).then(([[code], stderr]) => ({ code, stderr }));
@@ -178,6 +181,42 @@ describe('totals in PostgreSQL', { concurrency: true, timeout: TIMEOUT_MS }, () 
     await until(async () => (await total()) >= 15);
     await cluster.waitForGroup('totals', { timeoutMs: 60_000 });
     assert.equal(await total(), 15);
+    // No record follows this loss.
+    await database.query('UPDATE totals SET cents = 7; UPDATE offsets SET next_offset = 0 WHERE partition = 1');
+    await until(async () => (await total()) >= 15);
+    assert.equal(await total(), 15);
+  });
+
+  test('a rejected payment keeps its key and reason, and the replay of the guide counts it once', async (context) => {
+    if (requireToolchain(context, programs) === undefined) return;
+    const { cluster, database, start, total } = await setUp(context);
+    await database.query('ALTER TABLE totals ADD CONSTRAINT small CHECK (cents < 10)');
+    await cluster.produce('payments', [
+      { key: 'big', value: JSON.stringify({ account: 'ada', cents: 50 }) },
+      { key: 'binary', value: '\0' },
+    ]);
+    assert.equal((await start('end').ended).code, 0);
+    const rows = async () =>
+      (await database.query('SELECT key, reason FROM rejected ORDER BY record_offset')).rows
+        .map(({ key, reason }) => `${key}: ${reason}`)
+        .join('\n');
+    assert.match(await rows(), /^big: .*"small"\nbinary: .+$/);
+    await database.query('ALTER TABLE totals DROP CONSTRAINT small');
+    const loop = findBlocks(['guides/database-offsets.md'], 'js postgres', 'Replay rejected payments')[0]!.code;
+    const replay = read('totals.mjs').replace(/^.*consumer\.runBatches.*\n/m, () => loop);
+    for (let runs = 0; runs < 2; runs++)
+      assert.match((await start('end', replay).ended).stderr, /offset 1 of partition 0 stays/);
+    assert.equal(await total(), 50);
+    assert.match(await rows(), /^binary: .+$/);
+  });
+
+  test('a COMMIT that rolls back is retried, although the logic has swallowed the error', async (context) => {
+    if (requireToolchain(context, programs) === undefined) return;
+    const { start, pay, total } = await setUp(context);
+    await pay(1, 2);
+    const swallows = `$&\n  if (!globalThis.hasFailed) return void (globalThis.hasFailed = await db.query('SELECT 1 / 0').catch(() => true));`;
+    const { code } = await start('end', read('totals.mjs').replace(/^async function addToTotals.*/m, swallows)).ended;
+    assert.deepEqual([code, await total()], [0, 3]);
   });
 
   test('the recipe stops after a restore, and continues after the steps of the runbook', async (context) => {
