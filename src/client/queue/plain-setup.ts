@@ -131,7 +131,7 @@ export class PlainSetup {
     if (this.#options.deadLetterTopic === false) await this.#optOutOfDeadLetters();
   });
 
-  /** The empty name equals the config's default, but only a stored one turns off a Sluice broker's default topic. */
+  /** The empty name is Kafka's default, but only a stored one turns off a Sluice broker's default topic. */
   async #optOutOfDeadLetters(): Promise<void> {
     const resource = { type: 'group', name: this.#groupId } as const;
     try {

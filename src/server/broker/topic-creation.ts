@@ -3,6 +3,8 @@ import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { internalTopicSettings } from '../config/system-topics.ts';
 import { type CreateTopics, type NewTopic, newTopic } from '../controller/internal-topics.ts';
+import type { MetadataImage } from '../metadata/image.ts';
+import { deadLetterTopicConfigs, supportsDeadLetters } from '../queues/dead-letters/dead-letter-target.ts';
 
 type ErrorCodes = ReadonlyMap<string, ErrorCode>;
 
@@ -10,10 +12,15 @@ type ErrorCodes = ReadonlyMap<string, ErrorCode>;
 export class TopicCreation {
   readonly #createTopics: CreateTopics;
   readonly #config: () => BrokerConfig;
+  readonly #image: () => MetadataImage;
   readonly #attempts = new Map<string, Promise<ErrorCodes>>();
 
-  constructor(options: { readonly config: () => BrokerConfig }, dependencies: { readonly createTopics: CreateTopics }) {
+  constructor(
+    options: { readonly config: () => BrokerConfig },
+    dependencies: { readonly createTopics: CreateTopics; readonly image: () => MetadataImage },
+  ) {
     this.#createTopics = dependencies.createTopics;
+    this.#image = dependencies.image;
     this.#config = options.config;
   }
 
@@ -42,7 +49,7 @@ export class TopicCreation {
   }
 
   async #attempt(names: readonly string[]): Promise<ErrorCodes> {
-    const topics = names.map((name) => topicOnFirstUse(name, this.#config()));
+    const topics = names.map((name) => topicOnFirstUse(name, this.#config(), this.#image()));
     try {
       const response = await this.#createTopics(topics);
       return new Map(response.topics.map(({ name, errorCode }) => [name, clientErrorOf(errorCode ?? ErrorCode.NONE)]));
@@ -54,12 +61,16 @@ export class TopicCreation {
 }
 
 /** As in Kafka, a partition count or replication factor set on this broker takes precedence over the controller's. */
-function topicOnFirstUse(name: string, config: BrokerConfig): NewTopic {
+function topicOnFirstUse(name: string, config: BrokerConfig, image: MetadataImage): NewTopic {
   if (internalTopicSettings(name, config) !== undefined) return newTopic(name);
   const own = (option: 'num.partitions' | 'default.replication.factor'): number =>
     config.hasExplicitValue(option) ? config.get(option) : -1;
+  // A reader may subscribe before the first dead letter. An older Kafka controller would reject the opt-in config.
+  const prefix = config.get('errors.deadletterqueue.topic.name.prefix');
+  const isForDeadLetters = !!prefix && name.startsWith(prefix) && supportsDeadLetters(image);
   return {
     ...newTopic(name),
+    configs: isForDeadLetters ? deadLetterTopicConfigs(config) : [],
     numPartitions: own('num.partitions'),
     replicationFactor: own('default.replication.factor'),
   };

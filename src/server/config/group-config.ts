@@ -141,14 +141,14 @@ export const plainGroupOptions = {
   ),
   'errors.deadletterqueue.topic.name': string(
     {
-      default: '',
+      default: null,
       check: { accepts: (text) => !text.startsWith('__'), allowed: 'a name that does not begin with __' },
     },
     'Dead-letter topic for records that the group cannot process. If unset, records that reach the delivery limit go to dlq.GROUP. An explicit empty value discards them.',
   ),
   'errors.deadletterqueue.copy.record.enable': bool(
-    { default: false },
-    'Whether the dead-letter topic receives a copy of the record, or only its topic, partition and offset. If neither this config nor the topic name is set, records are copied unless the broker has an authorizer or their topic is compacted.',
+    { default: null },
+    'Whether the dead-letter topic receives a copy of the record, or only its topic, partition and offset. If unset, only the default topic receives copies, unless the source topic is compacted.',
   ),
 } as const;
 

@@ -130,8 +130,11 @@ function declare<Value extends OptionValue>(
   };
 }
 
-export function bool(spec: Shared & { readonly default: boolean }, doc: string): Option<boolean> {
-  return declare('boolean', String(spec.default), spec, doc);
+export function bool<const S extends Shared & { readonly default: boolean | null }>(
+  spec: S,
+  doc: string,
+): Option<boolean | Extract<S['default'], null>> {
+  return declare('boolean', spec.default === null ? null : String(spec.default), spec, doc);
 }
 
 export function short<const S extends NumberSpec>(spec: S, doc: string): Option<NumberOf<S>> {

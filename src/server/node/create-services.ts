@@ -110,7 +110,7 @@ export function createServices(
     controller: role.controller,
     topics,
     streamsTopicCreation: new StreamsTopicCreation({ createTopics, clock }),
-    topicCreation: new TopicCreation({ config }, { createTopics }),
+    topicCreation: new TopicCreation({ config }, { createTopics, image }),
     producerIds,
     logs,
     replicas,

@@ -109,6 +109,14 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     area: 'Configs',
+    description:
+      "A group's unset `errors.deadletterqueue.topic.name` and `errors.deadletterqueue.copy.record.enable` are null, because writing Kafka's defaults back would turn off the default dead-letter topic or its copies.",
+    path: /configs\[errors\.deadletterqueue\.(topic\.name|copy\.record\.enable)\]\.(value|synonyms\[.*\]\.value)$/,
+    kafka: /^"(false)?"$/,
+    sluice: /^null$/,
+  },
+  {
+    area: 'Configs',
     description: '`listeners` and `listener.security.protocol.map` are read-only, so changing them requires a restart.',
     request: /^this broker/,
     path: /configs\[(listener\.security\.protocol\.map|listeners)\]\.readOnly$/,

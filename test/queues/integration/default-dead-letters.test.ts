@@ -8,6 +8,7 @@ import { QUEUE_BROKER_SETTINGS } from '../../harness/clients/queue-scenarios.ts'
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 
 const PREFIX = 'errors.deadletterqueue.';
+const ENABLED = { [`${PREFIX}group.enable`]: 'true' };
 const logger = { warn: () => undefined };
 
 const cluster = await startCluster({ config: QUEUE_BROKER_SETTINGS });
@@ -120,25 +121,70 @@ describe('a share group without a stored dead-letter topic', { timeout: 60_000 }
     }
   });
 
-  it('discards the record if an existing topic is not enabled, and doctor reports that until it is', async () => {
-    await admin.createTopic({ name: 'dlq.blocked' });
-    await fail(client, 'blocked', 'parcels');
-    assert.deepEqual(await cluster.records('dlq.blocked'), []);
-    assert.match(await doctor(), /discard records.*dlq\.blocked: the topic is not enabled/);
-    await alter(client, 'topic', 'dlq.blocked', { [`${PREFIX}group.enable`]: 'true' });
-    assert.doesNotMatch(await doctor(), /discard records/);
-    await fail(client, 'blocked', 'parcels');
-    assert.equal((await cluster.records('dlq.blocked')).length, 1);
+  for (const [group, configs, reason, correction] of [
+    ['blocked', {}, /dlq\.blocked: the topic is not enabled/, ENABLED],
+    [
+      'tiny',
+      { ...ENABLED, 'max.message.bytes': '100' },
+      /dlq\.tiny: .*MESSAGE_TOO_LARGE/,
+      { 'max.message.bytes': '9999' },
+    ],
+  ] as const) {
+    it(`keeps the record unfinished while its topic is ${group}, and doctor says why`, async () => {
+      await admin.createTopic({ name: `dlq.${group}`, configs });
+      const failing = fail(client, group, `${group}-parcels`);
+      await eventually(async () => assert.match((await admin.describeQueue(group)).problems.join(), reason));
+      assert.match(await doctor(), reason);
+      await alter(client, 'topic', `dlq.${group}`, correction);
+      await failing;
+      assert.deepEqual(await summaryOf(client, group), ['copied key lamp no lamp']);
+    });
+  }
+
+  it('can use a topic that a reader has created automatically', async () => {
+    const topics = ['dlq.watched', 'watched'];
+    await using reader = client.consumer({ topics, createTopics: true, until: 'end' });
+    await reader.run(() => undefined);
+    const options = [`${PREFIX}group.enable`, 'retention.ms'];
+    const described = await admin.describeConfigs(topics.map((name) => ({ type: 'topic', name, options })));
+    assert.deepEqual(
+      described.map((each) => each.ok && each.entries.map(({ value }) => value).sort()),
+      [
+        ['-1', 'true'],
+        ['604800000', 'false'],
+      ],
+    );
+    await fail(client, 'watched', 'watched');
+    assert.equal((await cluster.records('dlq.watched')).length, 1);
   });
 
-  it('does not copy its own dead letters endlessly, or stall on a topic that is too small', async () => {
-    const configs = { [`${PREFIX}group.enable`]: 'true' };
-    await admin.createTopic({ name: 'dlq.loop', configs });
+  it('shows its unset configs as null, and warns before they are turned off', async () => {
+    const options = [`${PREFIX}topic.name`, `${PREFIX}copy.record.enable`];
+    const [described] = await admin.describeConfigs([{ type: 'group', name: 'shipping', options }]);
+    assert.deepEqual(described!.ok && described.entries.map(({ value }) => value), [null, null]);
+    const preview = async (change: string) =>
+      (await sluice.run(['config', 'alter', 'group', 'shipping', '--set', change, '--dry-run'])).stderr;
+    assert.match(await preview(`${options[0]}=`), /are lost, without a dead letter/);
+    assert.match(await preview(`${options[1]}=false`), /lose the job's key and value/);
+  });
+
+  it('counts only its own dead letters in a topic that another group names', async () => {
+    await fail(client, 'owner', 'owned');
+    await alter(client, 'group', 'guest', { [`${PREFIX}topic.name`]: 'dlq.owner' });
+    const counts = () => Promise.all(['owner', 'guest'].map(async (id) => (await admin.describeQueue(id)).dead));
+    await fail(client, 'guest', 'visits', ['rejected', 'rejected']);
+    assert.deepEqual(await counts(), [1, 2]);
+    await fail(client, 'guest', 'visits', ['rejected']);
+    await admin.redriveDeadLetters({ group: 'guest', records: [{ partition: 0, offset: 2 }], skip: true });
+    await fail(client, 'guest', 'visits', ['rejected']);
+    assert.deepEqual(await counts(), [1, 3]);
+  });
+
+  it('does not copy its own dead letters endlessly', async () => {
+    await admin.createTopic({ name: 'dlq.loop', configs: ENABLED });
     await fail(client, 'loop', 'dlq.loop');
     assert.equal((await cluster.records('dlq.loop')).length, 1);
-    await admin.createTopic({ name: 'dlq.tiny', configs: { ...configs, 'max.message.bytes': '100' } });
-    await fail(client, 'tiny', 'letters');
-    assert.match(await doctor(), /dlq\.tiny: .*MESSAGE_TOO_LARGE/);
+    assert.match(await doctor(), /discard records.*dlq\.loop: the group reads it/);
   });
 
   it('gets no topic if creation is explicitly turned off', async () => {
@@ -166,7 +212,7 @@ describe('a share group without a stored dead-letter topic', { timeout: 60_000 }
     assert.deepEqual(await summaryOf(own, 'patient'), ['copied key lamp no lamp', 'copied key desk no desk']);
   });
 
-  it('keeps only the position on three secured brokers, unless the group asks for copies', async () => {
+  it('keeps a copy on three secured brokers, unless the group turns copies off', async () => {
     const config = { ...QUEUE_BROKER_SETTINGS, [`${PREFIX}topic.name.prefix`]: 'dead.' };
     const may = (operation: string, resourceType: string, resourceName: string) => ({
       operation,
@@ -183,11 +229,10 @@ describe('a share group without a stored dead-letter topic', { timeout: 60_000 }
     await using secured = await startCluster({ brokers: 3, tls: true, topics: ['salaries'], users, config });
     await using root = new Client({ ...secured.clientSettings('admin').sluice, logger });
     await using operator = new Client({ ...secured.clientSettings('operator').sluice, logger });
-    await fail(root, 'payroll', 'salaries', ['secret']);
-    assert.deepEqual(await summaryOf(operator, 'payroll'), [POSITION_ONLY]);
-    await alter(root, 'group', 'payroll', { [`${PREFIX}copy.record.enable`]: 'true' });
     await fail(root, 'payroll', 'salaries', ['shown']);
-    assert.equal((await summaryOf(operator, 'payroll'))[0], 'copied key shown no shown');
+    await alter(root, 'group', 'payroll', { [`${PREFIX}copy.record.enable`]: 'false' });
+    await fail(root, 'payroll', 'salaries', ['secret']);
+    assert.deepEqual(await summaryOf(operator, 'payroll'), [POSITION_ONLY, 'copied key shown no shown']);
     assert.equal((await operator.admin().redriveDeadLetters({ group: 'payroll' })).sent, 2);
     const values = (await secured.records('salaries')).map(({ value }) => value);
     assert.deepEqual(values.slice(2).sort(), ['secret', 'shown']);

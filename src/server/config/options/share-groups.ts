@@ -9,7 +9,7 @@ export const shareGroupOptions = {
   ),
   'errors.deadletterqueue.topic.name.prefix': string(
     { default: 'dlq.', mode: 'cluster-wide' },
-    'Required prefix for dead-letter topic names. An empty value allows any name.',
+    'Required prefix for dead-letter topic names. An empty value allows any name. A topic that is created automatically with a non-empty prefix is enabled for dead letters and has unlimited retention.',
   ),
   'group.share.max.size': int({ default: 200, min: 1, max: 1000 }, 'Maximum number of members in a share group.'),
   'group.share.max.share.sessions': int({ default: 2000, min: 1 }, 'Maximum number of share sessions per broker.'),

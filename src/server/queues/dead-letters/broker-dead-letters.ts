@@ -6,7 +6,6 @@ import {
   COPY_RECORD_CONFIG,
   DEAD_LETTER_TOPIC_CONFIG,
   defaultDeadLetterTopic,
-  NEW_DEAD_LETTER_TOPIC_CONFIGS,
   withGroupHash,
 } from '../../../common/config-names/queues.ts';
 import { ErrorCode, errorName } from '../../../common/protocol/error-codes.ts';
@@ -15,11 +14,16 @@ import { plainGroupValue } from '../../config/group-config.ts';
 import { resolveTopicConfig } from '../../config/topic-config.ts';
 import { type CreateTopics, newTopic } from '../../controller/internal-topics.ts';
 import { configsOf, RESOURCE_TYPE, topicConfigsOf } from '../../metadata/image.ts';
-import { SHARE_VERSION_FEATURE } from '../../metadata/records.ts';
 import { Leaders, type LeadersDependencies } from '../../replication/routing/leaders.ts';
 import type { ServedPartition } from '../../replication/served-partition.ts';
 import type { Problem } from '../../system/problem.ts';
-import { type DeadLetterTopic, findTarget, type WriteFailure } from './dead-letter-target.ts';
+import {
+  type DeadLetterTopic,
+  deadLetterTopicConfigs,
+  findTarget,
+  supportsDeadLetters,
+  type WriteFailure,
+} from './dead-letter-target.ts';
 import { type DeadLetterSettings, RetryingWriter, type WriterDependencies } from './dead-letter-writer.ts';
 import type { DeadLetters, DeadLetterWriter, DeadRange } from './dead-letters.ts';
 import { DiscardedRecords } from './discarded-records.ts';
@@ -31,22 +35,10 @@ export interface DeadLetterDependencies extends LeadersDependencies {
   readonly createTopics: CreateTopics;
 }
 
-/** The `share.version` feature level that introduces dead letters. */
-const DEAD_LETTER_LEVEL = 2;
 /** Limits the number of dead-letter batches in memory at a time. */
 const MAX_CONCURRENT_WRITES = 8;
 /** A write that times out is retried, which may leave duplicates in the dead-letter topic. */
 const COMMIT_TIMEOUT_MS = 20_000;
-/** Replicas are placed on brokers that are down too, so an outage causes none of these errors. */
-const FORBIDDEN_CREATION: ReadonlySet<number> = new Set([
-  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-  ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
-  ErrorCode.POLICY_VIOLATION,
-  ErrorCode.INVALID_TOPIC_EXCEPTION,
-  ErrorCode.INVALID_CONFIG,
-  ErrorCode.INVALID_PARTITIONS,
-  ErrorCode.INVALID_REPLICATION_FACTOR,
-]);
 
 export class BrokerDeadLetters implements DeadLetters {
   readonly #dependencies: DeadLetterDependencies;
@@ -93,9 +85,9 @@ export class BrokerDeadLetters implements DeadLetters {
   /** Empty if the group has no dead letters, and undefined if it uses the default topic. */
   #storedName(groupId: string): string | undefined {
     const image = this.#dependencies.image();
-    if ((image.features.get(SHARE_VERSION_FEATURE) ?? 0) < DEAD_LETTER_LEVEL) return '';
+    if (!supportsDeadLetters(image)) return '';
     const own = configsOf(image, RESOURCE_TYPE.GROUP, groupId);
-    return own.has(DEAD_LETTER_TOPIC_CONFIG) ? plainGroupValue(own, DEAD_LETTER_TOPIC_CONFIG) : undefined;
+    return own.has(DEAD_LETTER_TOPIC_CONFIG) ? (plainGroupValue(own, DEAD_LETTER_TOPIC_CONFIG) ?? '') : undefined;
   }
 
   #settingsOf(groupId: string, sourceTopic: string): DeadLetterSettings | undefined {
@@ -103,29 +95,27 @@ export class BrokerDeadLetters implements DeadLetters {
     if (name === '') return undefined;
     const [image, broker] = [this.#dependencies.image(), this.#dependencies.config()];
     const own = configsOf(image, RESOURCE_TYPE.GROUP, groupId);
-    const copiesRecords = plainGroupValue(own, COPY_RECORD_CONFIG);
-    if (name !== undefined) return { topic: name, isDefault: false, copiesRecords, includesReasons: true };
-    // A copy could reach users who may not read the source, or outlive the erasure of its key.
-    const isSensitive =
-      broker.get('authorizer.class.name') !== '' ||
-      resolveTopicConfig(broker, topicConfigsOf(image, sourceTopic)).get('cleanup.policy').includes('compact');
+    const wantsCopies = plainGroupValue(own, COPY_RECORD_CONFIG);
+    if (name !== undefined)
+      return { topic: name, isDefault: false, copiesRecords: wantsCopies ?? false, includesReasons: true };
+    // A copy would outlive the erasure of its key.
+    const isCompacted = resolveTopicConfig(broker, topicConfigsOf(image, sourceTopic))
+      .get('cleanup.policy')
+      .includes('compact');
+    const copiesRecords = wantsCopies ?? !isCompacted;
     const plain = defaultDeadLetterTopic(groupId, broker.get('errors.deadletterqueue.topic.name.prefix') ?? '');
     return {
       topic: [plain, withGroupHash(plain, groupId)].find((each) => image.topics.byName.has(each)) ?? plain,
       isDefault: true,
-      copiesRecords: own.has(COPY_RECORD_CONFIG) ? copiesRecords : !isSensitive,
-      includesReasons: copiesRecords || !isSensitive,
+      copiesRecords,
+      // A reason can quote the record.
+      includesReasons: copiesRecords || (!isCompacted && broker.get('authorizer.class.name') === ''),
     };
   }
 
   async #createTopic({ topic, isDefault }: DeadLetterTopic, groupId: string): Promise<WriteFailure | undefined> {
     const { config, createTopics } = this.#dependencies;
-    const configs = [
-      ...Object.entries(NEW_DEAD_LETTER_TOPIC_CONFIGS).map(([name, value]) => ({ name, value })),
-      { name: 'message.timestamp.type', value: 'CreateTime' },
-    ];
-    if (config().get('log.cleanup.policy').includes('compact'))
-      configs.push({ name: 'cleanup.policy', value: 'delete' });
+    const configs = deadLetterTopicConfigs(config());
     const create = async (name: string) => (await createTopics([{ ...newTopic(name), configs }])).topics[0];
     let created = await create(topic);
     if (isDefault && created?.errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION)
@@ -133,6 +123,6 @@ export class BrokerDeadLetters implements DeadLetters {
     const errorCode = created?.errorCode ?? ErrorCode.NONE;
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return undefined;
     const problem = `the topic cannot be created: ${created?.errorMessage ?? errorName(errorCode)}`;
-    return { kind: FORBIDDEN_CREATION.has(errorCode) ? 'forbidden' : 'temporary', problem };
+    return { kind: 'retry', problem };
   }
 }

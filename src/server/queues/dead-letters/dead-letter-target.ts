@@ -5,13 +5,17 @@
  */
 import type { BrokerId, TopicPartition } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
+import { NEW_DEAD_LETTER_TOPIC_CONFIGS } from '../../../common/config-names/queues.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { schemaDemandsOf } from '../../config/schema-demand.ts';
 import { resolveTopicConfig } from '../../config/topic-config.ts';
 import { type MetadataImage, NO_LEADER, topicConfigsOf } from '../../metadata/image.ts';
+import { SHARE_VERSION_FEATURE } from '../../metadata/records.ts';
 
 const ENABLE_CONFIG = 'errors.deadletterqueue.group.enable';
 const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable';
+/** The `share.version` feature level that introduces dead letters. */
+const DEAD_LETTER_LEVEL = 2;
 
 export interface DeadLetterTarget {
   readonly kind: 'partition';
@@ -25,8 +29,8 @@ export interface DeadLetterTarget {
 }
 
 export interface WriteFailure {
-  /** `forbidden` lasts until someone changes a config or a permission. */
-  readonly kind: 'forbidden' | 'temporary';
+  /** After `retry`, the record stays unfinished. */
+  readonly kind: 'retry' | 'discard';
   /** The cause and its remedy. */
   readonly problem: string;
 }
@@ -51,14 +55,15 @@ export function findTarget(
     return rejected(`the topic name ${rule}. Change the group's errors.deadletterqueue.topic.name.`);
   }
   if (isDefault && topic === source.topic) {
-    return rejected(
-      "the group reads it, so a failing record would be copied endlessly. Set the group's errors.deadletterqueue.topic.name.",
-    );
+    const problem =
+      "the group reads it, so a failing record would be copied endlessly. Set the group's errors.deadletterqueue.topic.name.";
+    return { kind: 'discard', problem };
   }
   const found = image.topics.byName.get(topic);
   if (found === undefined) {
     if (broker.get(AUTO_CREATE) || (isDefault && !broker.hasExplicitValue(AUTO_CREATE))) return { kind: 'create' };
-    return rejected(`the topic does not exist. Create it with ${ENABLE_CONFIG}=true.`);
+    const problem = `the topic does not exist. Create it with ${ENABLE_CONFIG}=true.`;
+    return { kind: isDefault ? 'discard' : 'retry', problem };
   }
   const config = resolveTopicConfig(broker, topicConfigsOf(image, topic));
   if (!config.get(ENABLE_CONFIG))
@@ -74,7 +79,7 @@ export function findTarget(
   const partition = source.partition % found.partitions.length;
   const { leader } = found.partitions[partition]!;
   if (leader === NO_LEADER)
-    return { kind: 'temporary', problem: `partition ${partition} has no leader. Run "sluice doctor" to find out why.` };
+    return rejected(`partition ${partition} has no leader. Run "sluice doctor" to find out why.`);
   return {
     kind: 'partition',
     topic,
@@ -86,6 +91,20 @@ export function findTarget(
   };
 }
 
+export function supportsDeadLetters(image: MetadataImage): boolean {
+  return (image.features.get(SHARE_VERSION_FEATURE) ?? 0) >= DEAD_LETTER_LEVEL;
+}
+
+/** The configs of a dead-letter topic that a broker creates. */
+export function deadLetterTopicConfigs(broker: BrokerConfig): { name: string; value: string }[] {
+  const configs = [
+    ...Object.entries(NEW_DEAD_LETTER_TOPIC_CONFIGS).map(([name, value]) => ({ name, value })),
+    { name: 'message.timestamp.type', value: 'CreateTime' },
+  ];
+  if (broker.get('log.cleanup.policy').includes('compact')) configs.push({ name: 'cleanup.policy', value: 'delete' });
+  return configs;
+}
+
 function rejected(problem: string): TargetDecision {
-  return { kind: 'forbidden', problem };
+  return { kind: 'retry', problem };
 }

@@ -1,8 +1,7 @@
 /**
  * Writes the dead letters of one share partition, one batch at a time, retrying until they are stored. (Kafka gives up
  * after five attempts.) Only offsets are retained between attempts, and each attempt rereads the configs so that a fix
- * takes effect. A group that never asked for dead letters must not stall over them, so its records are discarded if writing to
- * its default topic is forbidden.
+ * takes effect. Records are discarded only where `findTarget` says so.
  */
 import { assert } from '../../../common/base/assert.ts';
 import type { Clock } from '../../../common/base/clock.ts';
@@ -57,14 +56,6 @@ const REMEDIES: Partial<Record<ErrorCode, string>> = {
   [ErrorCode.TOPIC_AUTHORIZATION_FAILED]: 'Grant the broker principal Write permission on the topic.',
   [ErrorCode.MESSAGE_TOO_LARGE]: "Increase the topic's max.message.bytes.",
 };
-
-/** A topic that a mirror or an attached tier owns returns POLICY_VIOLATION. */
-const FORBIDDEN: ReadonlySet<ErrorCode> = new Set([
-  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-  ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
-  ErrorCode.POLICY_VIOLATION,
-  ErrorCode.INVALID_RECORD,
-]);
 
 export class RetryingWriter implements DeadLetterWriter {
   problem: DeadLetterProblem | undefined;
@@ -128,22 +119,23 @@ export class RetryingWriter implements DeadLetterWriter {
       return 'written';
     }
     const attempt = await inTurn(() => this.#writeBatch(settings)).catch(
-      (error: unknown): WriteFailure => ({ kind: 'temporary', problem: messageOf(error) }),
+      (error: unknown): WriteFailure => ({ kind: 'retry', problem: messageOf(error) }),
     );
     if (typeof attempt === 'string') return attempt;
     const problem = `Dead letters cannot be written to ${settings.topic}: ${attempt.problem}`;
-    if (attempt.kind === 'temporary' || !settings.isDefault || this.#isClosed) return { ...attempt, problem };
-    this.#discard(settings, problem);
+    if (attempt.kind === 'retry' || this.#isClosed) return { ...attempt, problem };
+    this.#discard(problem);
     return 'written';
   }
 
-  #discard(settings: DeadLetterSettings, message: string): void {
+  #discard(message: string): void {
     const { logger, discarded, settingsOf, findTarget } = this.#dependencies;
     const groupId = this.#groupId;
     const source = { topic: this.#source.topic, partition: this.#source.partition };
-    const isTargetForbidden = () => findTarget(settings, source).kind === 'forbidden';
-    const isOfTarget = isTargetForbidden();
-    const isFixed = () => settingsOf(groupId, source.topic)?.isDefault !== true || (isOfTarget && !isTargetForbidden());
+    const isFixed = () => {
+      const current = settingsOf(groupId, source.topic);
+      return current === undefined || findTarget(current, source).kind !== 'discard';
+    };
     discarded.add(groupId, { message, isFixed });
     logger.warn('Discarded records that reached the delivery limit', {
       ...this.#logFields(),
@@ -155,7 +147,7 @@ export class RetryingWriter implements DeadLetterWriter {
   }
 
   async #writeBatch(settings: DeadLetterSettings): Promise<Attempt> {
-    const { clock, logger, discarded, findTarget, createTopic, produce } = this.#dependencies;
+    const { clock, logger, findTarget, createTopic, produce } = this.#dependencies;
     const source = this.#source;
     if (!this.#isClosed) await source.reader.load(this.#waiting[0]!.firstOffset);
     if (this.#isClosed) return 'again';
@@ -178,12 +170,8 @@ export class RetryingWriter implements DeadLetterWriter {
     }
     if (errorCode !== ErrorCode.NONE) {
       const remedy = REMEDIES[errorCode] ?? 'Run "sluice doctor" to check the topic.';
-      const isSmallest = count === 1 && (bytes.length <= MIN_BATCH_BYTES || bytes.length > maxBatchBytes);
-      const isForbidden = FORBIDDEN.has(errorCode) || (errorCode === ErrorCode.MESSAGE_TOO_LARGE && isSmallest);
-      const problem = `broker ${target.leader} returned ${errorName(errorCode)}. ${remedy}`;
-      return { kind: isForbidden ? 'forbidden' : 'temporary', problem };
+      return { kind: 'retry', problem: `broker ${target.leader} returned ${errorName(errorCode)}. ${remedy}` };
     }
-    discarded.clear(this.#groupId);
     for (const deadLetter of incomplete)
       logger.warn('Wrote a dead letter without a copy of the original record', { ...this.#logFields(), ...deadLetter });
     this.#advance(count, bytes.length);

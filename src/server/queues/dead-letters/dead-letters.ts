@@ -16,7 +16,7 @@ export interface DeadLetters {
 export interface DeadLetterWriter {
   /**
    * Resolves to true once the records may be archived: all in-sync replicas have the dead letters, the group
-   * has opted out, or writing to its default topic is forbidden. Retries until then, resolves to false only after `close`, and never rejects.
+   * has opted out, or it cannot have a default topic. Retries until then, resolves to false only after `close`, and never rejects.
    * Pending ranges hold no record data and are batched together.
    */
   write(range: DeadRange): Promise<boolean>;

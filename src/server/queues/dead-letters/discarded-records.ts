@@ -1,4 +1,4 @@
-/** Reports the groups that discard failed records, because the broker may not write to their default dead-letter topic. */
+/** Reports the groups that discard failed records, because they cannot have a default dead-letter topic. */
 import type { Clock } from '../../../common/base/clock.ts';
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
 import type { Problem, ProblemKind } from '../../system/problem.ts';
@@ -13,7 +13,7 @@ const DISCARDED: ProblemKind = {
 };
 
 const MAX_GROUPS = 1000;
-/** Some fixes, such as a new ACL, show only in the next write, which may never come. */
+/** The cause may never be fixed, as when the group is no longer used. */
 const MAX_AGE_MS = 86_400_000;
 
 export interface Discard {
@@ -33,13 +33,9 @@ export class DiscardedRecords {
     this.#byGroup.set(groupId, { ...discard, atMs: this.#clock.monotonicMs() });
   }
 
-  clear(groupId: string): void {
-    this.#byGroup.delete(groupId);
-  }
-
   *problems(): Iterable<Problem> {
     for (const [group, { message, isFixed, atMs }] of this.#byGroup) {
-      if (this.#clock.monotonicMs() - atMs > MAX_AGE_MS || isFixed()) this.clear(group);
+      if (this.#clock.monotonicMs() - atMs > MAX_AGE_MS || isFixed()) this.#byGroup.delete(group);
       else yield { kind: DISCARDED, subject: `group ${group}`, failure: { message }, fields: { group } };
     }
   }

@@ -7,7 +7,7 @@ import { DEAD_LETTER_TOPIC_CONFIG } from '../../../common/config-names/queues.ts
 import { BATCH_HEADER_BYTES } from '../../../common/records/batch.ts';
 import { inheritedMinIsr, MIN_IN_SYNC, type MinIsrSetting, minIsrOf } from '../../../server/config/min-isr.ts';
 import type { TopicOptionName } from '../../../server/config/topic-options.ts';
-import { type Transition, UNKNOWN, type Values, wordsOf } from './config-transitions.ts';
+import { DEFAULT_TOPIC, type Transition, UNKNOWN, type Values, wordsOf } from './config-transitions.ts';
 import type { LossCause } from './data-loss.ts';
 import type { Rejection } from './lost-access.ts';
 
@@ -241,7 +241,13 @@ export const GROUP_CONFIGS = ['sluice.queue.paused', DEAD_LETTER_TOPIC_CONFIG, C
 export function* groupEffects(state: Transition): Generator<string> {
   if (becomes(state, 'sluice.queue.paused', 'true')) yield 'workers can no longer read jobs until the group is resumed';
   if (becomes(state, DEAD_LETTER_TOPIC_CONFIG, '')) yield 'jobs that fail permanently are lost, without a dead letter';
-  else if (turnsOff(state, COPIES_RECORD_CONFIG)) yield "new dead letters lose the job's key and value";
+  else if (copiesRecords(state.before) && !copiesRecords(state.after))
+    yield "new dead letters lose the job's key and value";
+}
+
+function copiesRecords(values: Values): boolean {
+  const copies = values[COPIES_RECORD_CONFIG];
+  return copies ? copies === 'true' : values[DEAD_LETTER_TOPIC_CONFIG] === DEFAULT_TOPIC;
 }
 
 const CONNECTION_LIMITS = { 'max.connections': 'per broker', 'max.connections.per.ip': 'per address' };

@@ -2,6 +2,7 @@
 import type { ConfigChange, ConfigEntry, ConfigSource } from '../../../client/admin/configs.ts';
 import type { Admin } from '../../../client/public/admin/admin.ts';
 import { availableBrokers } from '../../../client/public/admin/cluster-state.ts';
+import { DEAD_LETTER_TOPIC_CONFIG } from '../../../common/config-names/queues.ts';
 import { findTopicOption } from '../../../server/config/topic-options.ts';
 
 export type Values = Readonly<Record<string, string>>;
@@ -13,6 +14,8 @@ export interface Transition {
 
 /** Placeholder for the brokers' default retention when the user lacks permission to read it. */
 export const UNKNOWN = 'unknown';
+/** Placeholder for an unset dead-letter topic name, because the empty name turns dead letters off. */
+export const DEFAULT_TOPIC = '(default)';
 
 /**
  * `names` maps the changed resource's config names to keys in the result. Returns undefined if the configs cannot be
@@ -53,6 +56,7 @@ export async function readTransition(
 
 /** Brokers report no synonym for the default of a config that has no broker option. */
 function defaultOf(config: string): string {
+  if (config === DEAD_LETTER_TOPIC_CONFIG) return DEFAULT_TOPIC;
   return String(findTopicOption(config)?.default ?? '');
 }
 
