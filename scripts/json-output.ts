@@ -193,6 +193,7 @@ const GROUP_LAG = {
   'stuckOffset?': 'number',
   'stuckKey?': 'string?',
   'stuckValue?': 'string?',
+  'deadLetters?': [{ topic: 'string', pending: 'number?', isExact: 'boolean' }],
 } as const;
 
 const STORED_TOPICS = {
@@ -397,8 +398,8 @@ const DEAD_LETTER = {
   reason: 'string?',
   stack: 'string?',
   content: 'string?',
-  key: 'string?',
-  value: 'string?',
+  key: 'json',
+  value: 'json',
   valueBytes: 'number',
   isHandled: 'boolean',
   'handledUnavailable?': 'string',

@@ -167,6 +167,14 @@ groups:
           summary: The group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}, and is not catching up.
           description: Run "sluice groups describe" for it. Start, fix or add consumers. Delete the group if nobody needs it.
 
+      - alert: SluiceDeadLettersPending
+        expr: sum by (job, consumergroup, topic) (sluice_consumergroup_pending_dead_letters) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The group {{ $labels.consumergroup }} has up to {{ $value }} pending dead letters in {{ $labels.topic }}.
+          description: Read the reasons with "sluice groups dead-letters {{ $labels.consumergroup }} --topic {{ $labels.topic }}". Fix the cause, then redrive, repair or skip them as docs/guides/dead-letters.md describes.
+
   - name: sluice-queues
     rules:
       - alert: SluiceQueueJobsWait

@@ -32,9 +32,9 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     send-buffer sender`,
   'client/public': `client producing-client startup-check admin/admin admin/admin-arguments admin/cluster-state
     admin/mirror-arguments admin/reassignment-plan`,
-  'client/queue': `job job-lookup job-queue job-record queue queue-leaders queue-options queue-setup schedules
+  'client/queue': `job job-lookup job-queue job-record queue queue-definition queue-leaders queue-options queue-setup schedules
     admin/dead-letter-topic admin/dead-letters admin/limits admin/queue-counts admin/queues admin/redrive
-    admin/redrive-destinations`,
+    admin/count-dead-letters admin/dead-letter-log admin/redrive-destinations admin/redrive-request`,
   'client/schemas': `cluster-credentials copy-value find-registry load-schema built-in-registry protobuf-types record-decoder
     record-encoder registry-client registry-contents registry-errors registry-import registry-options registry-types
     schema-cache schema-diff schema-reads schema-sends serde-settings serdes snapshots
@@ -89,7 +89,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     http/node-http http/routes identity/node-directories identity/node-settings identity/older-metadata`,
   'server/object-store': `object-store open-object-store operations store-url credentials/msk-hosts
     credentials/msk-tokens`,
-  'server/queues': `share-partitions byte-quota dead-letters/broker-dead-letters delay/delayed-delivery
+  'server/queues': `share-partitions byte-quota dead-letters/broker-dead-letters dead-letters/dead-letter-target delay/delayed-delivery
     delivery/permits group-partition/acknowledgement-batches group-partition/group-partition
     group-partition/share-fetch jobs/add-jobs jobs/job-ledger jobs/job-ledgers jobs/job-queries jobs/retry-job
     jobs/schedule-times jobs/schedules share/idle-counts share/lost-states maintenance/*`,
@@ -115,10 +115,11 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     history/cluster-history history/cluster-sampler history/history`,
   'tools/inspect': `job-search jobs redrive-groups checks/access-checks checks/check-cluster
     checks/command-text checks/retention-checks checks/stuck-advice
-    checks/clock-checks checks/findings checks/group-checks checks/incidents checks/queue-checks checks/tier-checks
+    checks/clock-checks checks/dead-letter-checks checks/findings checks/group-checks checks/incidents checks/queue-checks checks/tier-checks
     cluster/* field-filter/field-filter lag/blocking-transactions lag/lag-times lag/stuck-groups
     record-text/csv-header record-text/csv-reader record-text/input-limits record-text/input-record record-text/until-aborted
     record-text/json-escapes record-text/json-line record-text/json-record views/group views/queue views/quotas
+    views/dead-letters
     views/reassignment-throughput views/reassignment-progress record-text/csv-line record-text/csv-report
     views/transaction plans/* record-text/input-reader record-text/is-text record-text/unchecked-patterns search/*`,
   'tools/repair': `*`,

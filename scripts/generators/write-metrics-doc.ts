@@ -89,6 +89,7 @@ A single failure can trigger several alerts, so investigate node and disk alerts
 | \`SluiceLoginsFail\` | A listener has had more than 6 authentication failures per minute for 5 minutes. | Search the broker log for \`Authentication failed\` and \`TLS handshake failed\` to identify the client. Fix the client's configuration or block its address. |
 | \`SluiceCertificateExpires\` | A listener's certificate expires in less than 14 days. | Replace the [keystore](../guides/security.md#tls-ssl); no restart is needed. Lower the alert threshold if you renew certificates closer to their expiration date. |
 | \`SluiceConsumerGroupFallsBehind\` | A consumer group's lag on a topic exceeds 10 minutes and has not been shrinking for 5 minutes. | Run \`sluice groups describe GROUP\` to find the lagging partitions. Start, fix or add consumers, or delete the group if it is no longer used. |
+| \`SluiceDeadLettersPending\` | A consumer group has had dead letters for a minute that nobody has redriven or skipped. | Run \`sluice groups dead-letters GROUP --topic TOPIC\` to see why the records failed. Fix the cause, then [redrive, repair or skip them](../guides/dead-letters.md). |
 | \`SluiceQueueJobsWait\` | The age of a queue's oldest waiting job has stayed above 10 minutes for 5 minutes. | Run \`sluice queues describe GROUP\` to see workers and failures. Start, fix or add workers. Raise the alert threshold for queues that process large batches of jobs. |
 | \`SluiceQueueJobsDied\` | Jobs were rejected or exhausted their retries in the last 15 minutes. | Run \`sluice queues dead-letters GROUP\` to see why the jobs failed. Fix the cause, then run \`sluice queues redrive GROUP\`. |
 | \`SluiceDeadLettersNotWritten\` | Writes to a dead-letter queue have been failing for 2 minutes. | Run \`sluice doctor\` for the cause and a suggested fix. No jobs are lost, but the queue stalls if too many are waiting to be dead-lettered. |
@@ -146,7 +147,7 @@ function table(metrics: readonly Metric[]): string {
   return ['| Metric | Type | Labels | Meaning |', '|---|---|---|---|', ...rows].join('\n');
 }
 
-const isAboutGroups = ({ name }: Metric): boolean => name.startsWith('kafka_consumergroup_');
+const isAboutGroups = ({ name }: Metric): boolean => /^(kafka|sluice)_consumergroup_/.test(name);
 const isAboutQueues = ({ name }: Metric): boolean => name.startsWith('sluice_queue_');
 const isAboutQuorum = ({ name }: Metric): boolean => /^(sluice_quorum|kafka_server_raftmetrics)_/.test(name);
 const isAboutDisks = ({ name }: Metric): boolean => /^(sluice_log_|kafka_log_log(cleaner)?manager_)/.test(name);

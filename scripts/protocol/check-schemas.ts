@@ -114,6 +114,8 @@ export const INTENDED_DIFFERENCES: Readonly<Record<string, string>> = {
   'TransactionLogValue.lastProducerEpoch: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ApiVersionsResponse.clusterId: unknown to Kafka': 'a tagged field, which Kafka skips',
   'ApiVersionsResponse.maxRequestBytes: unknown to Kafka': 'a tagged field, only for Sluice clients',
+  'ApiVersionsResponse.commitsIfAbsent: unknown to Kafka': 'a tagged field, only for Sluice clients',
+  'OffsetCommitRequest.ifAbsent: unknown to Kafka': 'a tagged field, only for brokers that announce it',
   'TopicRecord.coordinatorEpochs: unknown to Kafka': 'a tagged field, which other nodes skip',
   'Produce: advertises 0-13, serves 3-13': 'librdkafka disables compression unless the range starts at 0',
 };

@@ -157,7 +157,7 @@ export type {
   QueueDescription,
   QueuePartition,
 } from './queue/admin/queues.ts';
-export type { DeadLetterPosition, RedriveRequest, RedriveResult } from './queue/admin/redrive.ts';
+export type { DeadLetterPosition, RedriveRequest, RedriveResult } from './queue/admin/redrive-request.ts';
 export type { Job, PostponeOptions } from './queue/job.ts';
 export type {
   AddedJob,

@@ -1,5 +1,6 @@
 /** Inspects and modifies a test cluster's groups directly in their coordinator. */
 
+import { REDRIVE_SUFFIX } from '../common/config-names/queues.ts';
 import { subscribedTopicsIn } from '../common/protocol/consumer-protocol.ts';
 import { ClassicGroup } from '../server/coordinator/group/classic/classic-group.ts';
 import { metadataOf } from '../server/coordinator/group/classic/member.ts';
@@ -30,11 +31,13 @@ export function findGroup(cluster: WithBrokers, id: string): FoundGroup | undefi
   return undefined;
 }
 
-/** Sorted by id. */
+/** Sorted by id. Omits redrive groups, which have no consumers. */
 export function allGroups(cluster: WithBrokers): Group[] {
   const shards = cluster.brokers.flatMap(({ services }) => services?.groups.states() ?? []);
   const groups = shards.flatMap(({ context }) => [...context.groups.values()]);
-  return groups.sort((left, right) => (left.groupId < right.groupId ? -1 : 1));
+  return groups
+    .filter(({ groupId, isEmpty }) => !(isEmpty && groupId.endsWith(REDRIVE_SUFFIX)))
+    .sort((left, right) => (left.groupId < right.groupId ? -1 : 1));
 }
 
 /** Whether every member has got its assignment. */

@@ -102,6 +102,17 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await admin.deleteTopic('prices');
   },
 
+  'a consumer has a dead letter': async ({ admin, connect, fire }) => {
+    await using client = connect();
+    await client.producer().send({ topic: 'usage', value: 'poison' });
+    const consumer = client.consumer({ groupId: 'totals', topics: ['usage'], until: 'end' });
+    await consumer.run(() => assert.fail('no meter'), { retries: 0, deadLetterTopic: 'usage-failed' });
+    await fire({ DeadLettersPending: { consumergroup: 'totals', topic: 'usage-failed' } });
+    const { letters } = await admin.listDeadLetters('totals');
+    const records = letters.map(({ partition, offset }) => ({ partition, offset }));
+    await admin.redriveDeadLetters({ group: 'totals', records, skip: true });
+  },
+
   'a queue without workers, whose dead letters are refused': async ({ cluster, admin, fire }) => {
     await using client = new Client({ brokers: cluster.bootstrap });
     const queue = client.queue<string>('emails', { partitions: 3 });

@@ -194,6 +194,8 @@ export function compareTopicPartitions(left: TopicPartition, right: TopicPartiti
 interface CommitSettings extends CallSettings {
   /** Replaces Apache Kafka's `offsets.retention.minutes`. The leader epochs are then not stored. */
   readonly kafkaRetentionMs?: number;
+  /** Partitions that have an offset keep it. Rejects with UNSUPPORTED_VERSION if the coordinator cannot check that. */
+  readonly ifAbsent?: boolean;
 }
 
 /** KIP-211 removed the retention time from OffsetCommit. */
@@ -212,6 +214,9 @@ export async function commitGroupOffsets(
   settings: CommitSettings = {},
 ): Promise<Outcome<TopicPartition>[]> {
   return withCoordinator(cluster, groupId, settings, async (connection) => {
+    const { ifAbsent = false } = settings;
+    if (ifAbsent && !connection.versions.commitsIfAbsent)
+      throw new SluiceError('UNSUPPORTED_VERSION', `the coordinator of group ${groupId} has no conditional commits`);
     const retentionTimeMs = isSluice(connection) ? undefined : settings.kafkaRetentionMs;
     const topics = groupByTopic(offsets, ({ partition, offset, exactOffset, metadata, committedLeaderEpoch = -1 }) => ({
       partitionIndex: partition,
@@ -219,7 +224,7 @@ export async function commitGroupOffsets(
       committedLeaderEpoch: retentionTimeMs === undefined ? committedLeaderEpoch : -1,
       committedMetadata: metadata ?? '',
     })).map((topic) => ({ ...topic, topicId: ZERO_UUID }));
-    const body = { groupId, memberId: '', topics, retentionTimeMs };
+    const body = { groupId, memberId: '', topics, retentionTimeMs, ifAbsent };
     const response = await connection.request(offsetCommitApi, body, {
       atMostVersion: retentionTimeMs === undefined ? offsetCommitApi.before.topicIds : LAST_RETENTION_VERSION,
     });

@@ -44,17 +44,20 @@ export class BrokerVersions {
   readonly supportedFeatures: readonly SupportedFeature[];
   /** The broker's request limit. Infinity if the broker does not announce it, as Apache Kafka does not. */
   readonly maxRequestBytes: number;
+  /** Whether the broker honors `ifAbsent` in OffsetCommit. */
+  readonly commitsIfAbsent: boolean;
 
   constructor(
     ranges: ReadonlyMap<number, VersionRange>,
     features: readonly FinalizedFeature[],
     supportedFeatures: readonly SupportedFeature[] = [],
-    maxRequestBytes = Infinity,
+    { maxRequestBytes = -1, commitsIfAbsent = false } = {},
   ) {
     this.ranges = ranges;
     this.features = features;
     this.supportedFeatures = supportedFeatures;
-    this.maxRequestBytes = maxRequestBytes;
+    this.maxRequestBytes = maxRequestBytes > 0 ? maxRequestBytes : Infinity;
+    this.commitsIfAbsent = commitsIfAbsent;
   }
 
   /**
@@ -89,10 +92,5 @@ export async function requestApiVersions(channel: Channel, version: number): Pro
     from,
     to,
   }));
-  return new BrokerVersions(
-    ranges,
-    features,
-    supported,
-    response.maxRequestBytes > 0 ? response.maxRequestBytes : Infinity,
-  );
+  return new BrokerVersions(ranges, features, supported, response);
 }

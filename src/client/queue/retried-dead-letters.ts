@@ -6,8 +6,8 @@ import { parseDeadLetter } from '../../common/records/dead-letter.ts';
 import { groupOffsets } from '../admin/groups.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { PartitionReader } from '../consumer/fetching/reader.ts';
+import { boundsOf } from './admin/dead-letter-log.ts';
 import { findDeadLetterTopic } from './admin/dead-letter-topic.ts';
-import { boundsOf } from './admin/redrive.ts';
 import { redriveGroupOf, validProgress } from './admin/redrive-progress.ts';
 
 export interface RetriedJob extends TopicPartition {
@@ -58,7 +58,7 @@ async function mark(cluster: Cluster, job: RetriedJob): Promise<void> {
   const progress = await validProgress(cluster, stored, bounds!, undefined);
   progress.nextOffset = Math.max(progress.nextOffset, bounds!.start);
   progress.checkRoomFor([offset]);
-  progress.addSentAlone([offset]);
+  progress.add([offset]);
   await progress.save(cluster, job.group, bounds!);
 }
 

@@ -235,7 +235,8 @@ export async function retryJobs(
     }
     const wasDead = job!.state === 'dead';
     if (job!.letter !== undefined) {
-      const [skipped] = (await redriveDeadLetters(cluster, { group, records: [job!.letter] })).skipped;
+      const [skipped] = (await redriveDeadLetters(cluster, { group, records: [job!.letter] }, { onlyPending: true }))
+        .skipped;
       if (skipped === undefined) return { id, wasDead };
       return { id, error: new SluiceError('INVALID_RECORD', `job ${id} cannot be sent again: ${skipped.reason}`) };
     }

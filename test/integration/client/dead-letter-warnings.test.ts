@@ -71,3 +71,33 @@ test('a consumer creates its dead-letter topic with unlimited retention, even af
   await running;
   assert.equal((await cluster.records('failed')).length, 1);
 });
+
+test('at its first dead letter, a consumer warns once of each permission that it lacks, and continues', async () => {
+  const acls = [
+    { operation: 'read', resourceType: 'topic', resourceName: 'orders' },
+    { operation: 'read', resourceType: 'group', resourceName: 'g' },
+    { operation: 'write', resourceType: 'topic', resourceName: 'failed' },
+  ];
+  const users = { admin: 'secret', service: { password: 'secret', acls } };
+  await using cluster = await startCluster({ topics: { orders: 1, failed: 2 }, users });
+  const lines: string[] = [];
+  const logger = { warn: (line: string) => lines.push(line) };
+  await using client = new Client({ ...cluster.clientSettings('service').sluice, logger });
+  const run = async (keys: readonly string[]) => {
+    await cluster.produce(
+      'orders',
+      keys.map((key) => ({ key, value: 'lamp' })),
+    );
+    await using consumer = client.consumer({ groupId: 'g', topics: ['orders'], until: 'end' });
+    await consumer.run(({ key }) => assert.equal(String(key), 'good'), {
+      classifyError: () => 'permanent',
+      deadLetterTopic: 'failed',
+    });
+    return lines.filter((line) => line.includes('permission')).sort();
+  };
+  assert.deepEqual(await run(['good']), []);
+  const [hidden, retention, ...others] = await run(['a', 'b', 'c', 'd']);
+  assert.match(hidden!, /may not appear in alerts.*Read permission on topic failed and on group g\.redrive$/);
+  assert.match(retention!, /may expire.*DescribeConfigs permission on topic failed$/);
+  assert.deepEqual([others, (await cluster.records('failed')).length], [[], 4]);
+});

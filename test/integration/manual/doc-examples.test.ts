@@ -5,7 +5,7 @@
  * ../../compat/test-runners.test.ts, and programs that the page starts with `$ node NAME` by doc-terminals.test.ts. The
  * examples of doc comments count as fragments. The services that need PostgreSQL are run by
  * ../../compat/documented-service.test.ts and ../../compat/database-offsets.test.ts, and `js service` by
- * ../../compat/exactly-once-handler.test.ts, chunked-loop.test.ts and lookup-table.test.ts.
+ * ../../compat/exactly-once-handler.test.ts, chunked-loop.test.ts, lookup-table.test.ts and dead-letter-guide.test.ts.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

@@ -7,6 +7,7 @@ import { after, before, describe, it } from 'node:test';
 import { Client } from '../../../src/client/public/client.ts';
 import { systemClock } from '../../../src/common/base/clock.ts';
 import { silentLogger } from '../../../src/common/base/logging/logger.ts';
+import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { loadBrokerConfig } from '../../../src/server/config/load-broker-config.ts';
 import type { HttpServer } from '../../../src/server/http/listener.ts';
 import { BrokerStatus } from '../../../src/server/node/http/broker-status.ts';
@@ -175,6 +176,24 @@ describe('metrics of a broker', () => {
       assert.equal(scraped.get('kafka_consumergroup_lag_sum')!.get('consumergroup="late",topic="orders"'), 1);
     }
     assert.deepEqual([volume.mock.callCount(), warm.mock.callCount()], [1, 1]);
+  });
+
+  it("reports a consumer's pending dead letters, and no lag for its redrive group", async () => {
+    await using client = new Client({
+      brokers: `127.0.0.1:${broker.advertised[0]!.port}`,
+      logger: { warn: () => undefined },
+    });
+    await client.admin().createTopics(['usage', 'usage-failed'].map((name) => ({ name, partitions: 1 })));
+    await client.producer().sendAll(['a', 'b', 'c'].map((value) => ({ topic: 'usage', value })));
+    const consumer = client.consumer({ groupId: 'totals', topics: ['usage'], until: 'end' });
+    await consumer.run(() => assert.fail('no meter'), { retries: 0, deadLetterTopic: 'usage-failed' });
+    await client.admin().redriveDeadLetters({ group: 'totals', records: [{ partition: 0, offset: 1 }], skip: true });
+    await eventually(async () => {
+      const { text } = await get('/metrics');
+      const pending = parse(text).get('sluice_consumergroup_pending_dead_letters');
+      assert.deepEqual([...pending!], [['consumergroup="totals",topic="usage-failed",partition="0"', 2]]);
+      assert.doesNotMatch(text, /consumergroup_lag.*totals\.redrive/);
+    });
   });
 
   it('describes partitions', () => {

@@ -289,6 +289,23 @@ describe('explore', { concurrency: 4 }, () => {
     await assert.rejects(explore({ ...options, include: ['fail-request'] }, diverts), { actual: 0 });
   });
 
+  test('the group in which a consumer registers its dead letters is not taken for an untested one', async () => {
+    const types = POINT_TYPES.filter((type) => type !== 'crash-before-write');
+    const { warnings } = await explore({ ...TOPICS, skip: { types } }, async (cluster, run) => {
+      await run.start(() => {
+        const consumer = cluster.client({ logger: { warn: () => undefined } }).consumer(GROUP);
+        void consumer
+          .run(() => assert.fail('no card'), { retries: 0, deadLetterTopic: 'bills' })
+          .catch(() => undefined);
+        return { stop: () => consumer.close() };
+      });
+      await cluster.produce('orders', [{ value: 'lamp' }]);
+      await cluster.waitForGroup('billing');
+      assert.equal((await cluster.client().admin().groupOffsets('billing.redrive')).length, 1);
+    });
+    assert.deepEqual(warnings, []);
+  });
+
   test('a poll after the last wait is skipped, without advice to wait', async () => {
     const types = POINT_TYPES.filter((type) => type !== 'crash-before-request');
     const { skipped, warnings } = await explore({ ...TOPICS, skip: { types } }, async (cluster, run) => {

@@ -1,13 +1,15 @@
 /** Listing and redriving the dead letters of `consumer.run`. */
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
+import { Cluster } from '../../../src/client/cluster/cluster.ts';
+import { RedriveProgress } from '../../../src/client/queue/admin/redrive-progress.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
-import { Client } from '../../../src/index.ts';
+import { avro, Client } from '../../../src/index.ts';
 import { startCluster } from '../../../src/testing/index.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 
 const logger = { warn: () => undefined };
-const cluster = await startCluster({ config: { 'offsets.retention.minutes': 60 } });
+const cluster = await startCluster({ schemaRegistry: true, config: { 'offsets.retention.minutes': 60 } });
 const client = new Client({ brokers: cluster.bootstrapServers, logger });
 const admin = client.admin();
 const command = new SluiceCommand({ brokers: cluster.bootstrapServers });
@@ -46,7 +48,7 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
       { topic: 'orders', partition: 1, value: null },
     ]);
     for (const group of ['shipping', 'billing']) await failAll(group, 'orders', 'orders-failed');
-    assert.match((await sluice('groups dead-letters shipping')).stderr, /--topic/);
+    assert.match((await sluice('groups dead-letters misspelt')).stderr, /--topic/);
     for (const noun of ['groups', 'queues']) {
       const { stdout } = await sluice(`${noun} dead-letters shipping --topic orders-failed`);
       assert.equal(stdout.match(/no lamp/g)?.length, 1);
@@ -86,7 +88,7 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
     await client.producer().sendAll(origins.map((origin, at) => unnamed('carts-failed', origin, at + 1)));
     const redrive = 'groups redrive checkout --topic carts-failed';
     const preview = await sluice(`${redrive} --dry-run`);
-    assert.match(preview.stdout + preview.stderr, /skips 2 dead letters: the group has no offsets in payouts/);
+    assert.match(preview.stdout + preview.stderr, /leaves 2 dead letters pending: the group has no offsets in payouts/);
     for (const [flags, sent] of [
       ['--yes', 3],
       ['--yes --to other', 0],
@@ -128,17 +130,126 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
     assert.deepEqual(await valuesOf('prices'), ['10']);
   });
 
-  it('are all sent, once, even if thousands for a compacted or missing topic lie between them', async () => {
+  it('are all sent, once, if thousands of refused ones between them are skipped', async () => {
     await admin.createTopics([{ name: 'sales' }, { name: 'stock', configs: { 'cleanup.policy': 'compact' } }]);
     const origins = ['stock', 'sales', 'deleted', 'sales'];
     await client
       .producer()
       .sendAll(Array.from({ length: 4000 }, (_, at) => unnamed('shop-failed', origins[at % 4]!, at)));
     const request = { group: 'shop', topic: 'shop-failed', to: origins };
-    assert.partialDeepStrictEqual(await admin.redriveDeadLetters(request), { sent: 2000, skippedCount: 2000 });
-    const again = await admin.redriveDeadLetters(request);
-    assert.deepEqual([again.sent, again.skipped[0]?.offset], [0, 0]);
-    assert.deepEqual([(await valuesOf('sales')).length, await valuesOf('stock')], [2000, []]);
+    await assert.rejects(admin.redriveDeadLetters(request), { remedy: /--skip/ });
+    await assert.rejects(admin.redriveDeadLetters({ ...request, skip: true }), { remedy: /Redrive the others/ });
+    await admin.redriveDeadLetters(request);
+    assert.equal((await admin.redriveDeadLetters({ ...request, skip: true })).sent, 0);
+    assert.deepEqual((await admin.listDeadLetters('shop')).letters, []);
+    const sales = await valuesOf('sales');
+    assert.deepEqual([sales.length, new Set(sales).size, await valuesOf('stock')], [2000, 2000, []]);
+  });
+
+  it('are skipped by ID, or all that are refused, without sending any', async () => {
+    await client.producer().sendAll(['a', 'b'].map((value) => ({ topic: 'fees', value })));
+    await failAll('charging', 'fees', 'fees-failed');
+    await client.producer().send(unnamed('fees-failed', 'elsewhere', 0));
+    const pending = async () => (await admin.listDeadLetters('charging')).letters.map(({ offset }) => Number(offset));
+    const skip = 'groups redrive charging --skip';
+    assert.match((await sluice(`${skip} --id 0:0 --id 0:9`)).stderr, /no dead letter at 0:9, so nothing was skipped/);
+    assert.match((await sluice(`${skip} --dry-run`)).stderr, /Would skip 1 dead letter of charging/);
+    assert.deepEqual(await pending(), [2, 1, 0]);
+    assert.partialDeepStrictEqual(await sluice(`${skip} --yes`), { code: 0, stdout: 'Skipped 1 dead letter.\n' });
+    for (const count of ['1 dead letter', '0 dead letters'])
+      assert.equal((await sluice(`${skip} --id 0:1`)).stdout, `Skipped ${count}.\n`);
+    assert.deepEqual([await pending(), await valuesOf('fees')], [[0], ['a', 'b']]);
+    const again = 'groups redrive charging --id 0:1';
+    assert.match((await sluice(`${again} --dry-run`)).stderr, /0:1 was already sent again or skipped/);
+    assert.equal((await sluice(again)).stdout, 'Sent 1 dead letter again.\n');
+  });
+
+  it("leave no gaps in the progress if they are skipped oldest first between another group's", async () => {
+    await client.producer().sendAll(
+      ['a', 'b', 'a', 'b', 'a', 'b'].map((group, at) => {
+        const letter = unnamed('gaps', 'origin', at);
+        return { ...letter, headers: { ...letter.headers, 'dead-letter-group': group } };
+      }),
+    );
+    for (const offset of [0, 2, 4]) {
+      await admin.redriveDeadLetters({ group: 'a', topic: 'gaps', records: [{ partition: 0, offset }], skip: true });
+      assert.partialDeepStrictEqual(await admin.groupOffsets('a.redrive'), [
+        { offset: BigInt(offset + 2), metadata: 'redrive;' },
+      ]);
+    }
+  });
+
+  it('are counted for their own group by doctor and groups describe, until they are handled', async () => {
+    await client.producer().send({ topic: 'usage', value: 'a' });
+    await failAll('totals', 'usage', 'usage-failed');
+    await client.producer().send({ topic: 'usage', value: 'b' });
+    await failAll('invoices', 'usage', 'usage-failed');
+    const doctor = async () => (await sluice('doctor')).stdout.replaceAll(/\s+/g, ' ');
+    assert.match(
+      await doctor(),
+      /invoices has 2 pending dead letters in usage-failed.*totals has 1 pending dead letter in/,
+    );
+    const [row] = await command.json<{ deadLetters: unknown }[]>('groups describe', ['groups', 'describe', 'totals']);
+    assert.deepEqual(row!.deadLetters, [{ topic: 'usage-failed', pending: 1, isExact: true }]);
+    assert.match((await sluice('groups list totals.redrive --json')).stdout, /"lag": null/);
+    await admin.redriveDeadLetters({ group: 'totals' });
+    assert.doesNotMatch(await doctor(), /group totals/);
+    // The new dead letters register the partition again, which must not reset the progress.
+    await failAll('totals', 'usage', 'usage-failed');
+    assert.match((await sluice('groups describe totals')).stderr, /totals has 2 pending dead letters/);
+  });
+
+  it('can be registered while the first redrive is running', async () => {
+    await admin.createTopic({ name: 'early' });
+    await client.producer().send(unnamed('early-failed', 'early', 0));
+    const bounds = { topic: 'early-failed', partition: 0, start: 0, end: 1, leaderEpoch: 0 };
+    const progress = new RedriveProgress(undefined, bounds.end);
+    await client.producer().send({ topic: 'early', value: 'a' });
+    await failAll('eager', 'early', 'early-failed');
+    await using own = new Cluster({ bootstrapServers: cluster.bootstrapServers });
+    progress.add([0]);
+    await progress.save(own, 'eager', bounds);
+    assert.equal((await admin.listDeadLetters('eager')).letters.length, 1);
+  });
+
+  it('are listed in pages without gaps or repeats, even if their timestamps do not ascend', async () => {
+    await admin.createTopic({ name: 'paged', partitions: 3 });
+    const letters = Array.from({ length: 25 }, (_, at) => ({
+      ...unnamed('paged', 'origin', at),
+      partition: at % 2,
+      timestamp: Date.now() - ((at * 7) % 10) * 1000,
+    }));
+    await client.producer().sendAll(letters);
+    const sources: number[] = [];
+    let cursor: string | undefined;
+    do {
+      const page = await admin.listDeadLetters('pager', { topic: 'paged', limit: 4, cursor });
+      sources.push(...page.letters.map(({ source }) => Number(source.offset)));
+      ({ cursor } = page);
+    } while (cursor !== undefined);
+    assert.deepEqual(
+      sources.sort((left, right) => left - right),
+      [...letters.keys()],
+    );
+    await assert.rejects(admin.listDeadLetters('pager', { topic: 'paged', cursor: 'x' }), { code: 'INVALID_ARGUMENT' });
+  });
+
+  it('are listed with their schema decoded, and keep their bytes in JSON', async () => {
+    const schema = { type: 'record', name: 'Usage', fields: [{ name: 'quantity', type: 'int' }] };
+    await client.producer({ value: avro({ schema }) }).send({ topic: 'meters', value: { quantity: 101 } });
+    await failAll('metering', 'meters', 'meters-failed');
+    assert.match((await sluice('groups dead-letters metering')).stdout, /\{"quantity":101\}/);
+    const listed = async (...flags: string[]) =>
+      (
+        await command.json<{ value: unknown }[]>('groups dead-letters', [
+          'groups',
+          'dead-letters',
+          'metering',
+          ...flags,
+        ])
+      )[0]!.value;
+    assert.deepEqual(await listed('--decode'), { quantity: 101 });
+    assert.deepEqual(await listed(), { base64: Buffer.of(0, 0, 0, 0, 1, 0xca, 1).toString('base64') });
   });
 
   it('need exactly the documented permissions on three secured brokers', async () => {

@@ -265,7 +265,7 @@ describe('dead letters', { concurrency: 8, timeout: 60_000 }, () => {
     await using queue = await openQueue('overtaken');
     await queue.fail(['a']);
     await untilLetters('dlq.overtaken', 1);
-    const end = { topic: 'dlq.overtaken', partition: 0, end: 1, leaderEpoch: 0 };
+    const end = { topic: 'dlq.overtaken', partition: 0, start: 0, end: 1, leaderEpoch: 0 };
     const slower = new RedriveProgress(undefined, end.end);
     await client.admin().redriveDeadLetters({ group: 'overtaken' });
     await using cluster = new Cluster({ bootstrapServers: `127.0.0.1:${broker.port}` });
@@ -290,8 +290,18 @@ describe('dead letters', { concurrency: 8, timeout: 60_000 }, () => {
     assert.deepEqual(await client.admin().redriveDeadLetters({ group: 'mixed' }), {
       sent: 1,
       skippedCount: 1,
-      skipped: [{ partition: 0, offset: 3, reason: 'the group does not read dlq.mixed-0' }],
+      skipped: [
+        {
+          partition: 0,
+          offset: 3,
+          reason: 'the group has no offsets in dlq.mixed. If the record came from there, allow the topic with --to',
+        },
+      ],
     });
+    assert.deepEqual(
+      (await client.admin().listDeadLetters('mixed')).letters.map(({ offset }) => offset),
+      [3n],
+    );
     await assert.rejects(client.admin().redriveDeadLetters({ group: 'misspelt' }), /has no dead-letter topic/);
   });
 

@@ -19,7 +19,7 @@ type Compression = 'none' | 'gzip';
 interface DeadLetterProducer {
   send(
     record: Pick<ReceivedRecord<Buffer | null, Buffer | null>, 'topic' | 'key' | 'value' | 'headers'>,
-  ): Promise<unknown>;
+  ): Promise<{ readonly partition: number }>;
   close(options: { readonly timeoutMs?: number }): Promise<void>;
 }
 
@@ -27,7 +27,10 @@ interface DeadLetterProducer {
 export interface DeadLetterOutput {
   createProducer(compression: Compression, maxRecordBytes: number): DeadLetterProducer;
   /** Starts to set up the topic in the background, until `signal` fires. */
-  openTopic(name: string, signal: AbortSignal): { prepare(): Promise<void> };
+  openTopic(
+    name: string,
+    signal: AbortSignal,
+  ): { prepare(): Promise<void>; onWritten(partition: number): Promise<void> };
 }
 
 interface Source {
@@ -75,13 +78,14 @@ export class DeadLetterWriter {
       headers: [...record.headers, ...added],
     };
     await this.#setup.prepare();
-    await this.#producer('none')
+    const { partition } = await this.#producer('none')
       .send(deadLetter)
       // The record may have fit in its original topic only when compressed.
       .catch((rejection: unknown) =>
         isTooLarge(rejection) ? this.#producer('gzip').send(deadLetter) : Promise.reject(rejection),
       )
       .catch((rejection: unknown) => Promise.reject(this.#notWritten(record, asSluiceError(rejection))));
+    await this.#setup.onWritten(partition);
   }
 
   async close(options: { readonly timeoutMs?: number }): Promise<void> {

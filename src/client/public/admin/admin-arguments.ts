@@ -49,7 +49,7 @@ import { ISOLATION_LEVELS, type ListOffsetsSettings } from '../../cluster/list-o
 import type { OffsetRequest } from '../../cluster/offset-request.ts';
 import type { ListDeadLettersSettings } from '../../queue/admin/dead-letters.ts';
 import { MAX_LISTED_DEAD_LETTERS } from '../../queue/admin/limits.ts';
-import type { DeadLetterPosition, RedriveRequest } from '../../queue/admin/redrive.ts';
+import type { DeadLetterPosition, RedriveRequest } from '../../queue/admin/redrive-request.ts';
 
 const topicPartition = { topic: text, partition: wholeNumber(0) };
 const brokerId = wholeNumber(0);
@@ -80,6 +80,7 @@ export const listDeadLettersSettings = settings<ListDeadLettersSettings>({
     (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) <= MAX_LISTED_DEAD_LETTERS,
   ),
   all: flag,
+  cursor: text,
 });
 export const changeSettings = settings<ChangeSettings>(change);
 const quota = { retryOnQuotaViolation: flag };
@@ -206,6 +207,7 @@ export const redriveRequest = fields<RedriveRequest>(
     topic: text,
     to: either('a topic, or a list of topics', text, listOf(text)),
     from: text,
+    skip: flag,
     records: deadLetterPositions,
     signal: abortSignal,
     onProgress: callback,

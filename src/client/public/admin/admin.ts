@@ -142,7 +142,7 @@ import type { TopicInfo } from '../../cluster/metadata-cache.ts';
 import type { OffsetRequest } from '../../cluster/offset-request.ts';
 import type { DeadLetterList, ListDeadLettersSettings } from '../../queue/admin/dead-letters.ts';
 import type { CreateQueueOptions, QueueDescription } from '../../queue/admin/queues.ts';
-import type { RedriveRequest, RedriveResult } from '../../queue/admin/redrive.ts';
+import type { RedriveRequest, RedriveResult } from '../../queue/admin/redrive-request.ts';
 import * as check from './admin-arguments.ts';
 import { cutoverSettings, mirrorChange, newMirror, promotionSettings, verifySettings } from './mirror-arguments.ts';
 
@@ -685,7 +685,8 @@ export class Admin implements MirrorAdmin {
   }
 
   /**
-   * Resends a group's dead letters to their original topics. Each call resumes where the previous call stopped.
+   * Resends a group's dead letters to their original topics. Each call resumes where the previous call stopped. With
+   * `skip`, marks dead letters as handled without sending them.
    *
    * @example
    * ```ts

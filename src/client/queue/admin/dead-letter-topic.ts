@@ -1,17 +1,21 @@
-/** Finds the dead-letter topic of a share group. A consumer's is known only to its application. */
+/** Finds a group's dead-letter topic. A share group's is in its configs, and a consumer registers its own in the redrive group. */
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import {
   DEAD_LETTER_TOPIC_CONFIG,
   defaultDeadLetterTopic,
+  REDRIVE_MARK,
   withGroupHash,
 } from '../../../common/config-names/queues.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { describeConfigs } from '../../admin/configs.ts';
+import { fromCoordinator } from '../../admin/coordinators.ts';
+import { groupOffsets } from '../../admin/groups.ts';
 import { allOrThrow } from '../../admin/outcome.ts';
 import { isSluice } from '../../cluster/broker-connection.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { checkTopic } from '../queue-definition.ts';
 import { sharePartitionsIfAny } from './queue-counts.ts';
+import { redriveGroupOf } from './redrive-progress.ts';
 
 export interface DeadLetterTopic {
   readonly name: string;
@@ -23,12 +27,41 @@ export interface DeadLetterTopic {
 
 /** Rejects with INVALID_CONFIG if there is none to read. */
 export async function deadLetterTopicOf(cluster: Cluster, group: string, signal?: AbortSignal): Promise<string> {
-  const topic = await findDeadLetterTopic(cluster, group, signal);
+  const topic = await findDeadLetterTopic(cluster, group, signal).catch(async (error: unknown) => {
+    // Only a share group's topic needs the DescribeConfigs permission.
+    const isDenied = error instanceof SluiceError && error.code === 'GROUP_AUTHORIZATION_FAILED';
+    const name = isDenied ? await consumerTopicOf(cluster, group, signal) : undefined;
+    if (name === undefined) throw error;
+    return { name, isMissing: false };
+  });
   if (topic?.isMissing === false) return topic.name;
+  const registered = topic ? undefined : await consumerTopicOf(cluster, group, signal);
+  if (registered !== undefined) return registered;
   throw new SluiceError('INVALID_CONFIG', `group ${group} has no dead-letter topic${topic ? ' yet' : ''}`, {
     remedy: topic
       ? `The brokers create ${topic.name} when a record reaches its delivery limit. If one has, run "sluice doctor".`
       : `Check the group name. For a consumer group, name its deadLetterTopic with --topic or the topic option. For a share group, set the group config ${DEAD_LETTER_TOPIC_CONFIG}.`,
+  });
+}
+
+/** The topics that the group's consumers have registered, or that it has been redriven from. */
+export async function registeredTopicsOf(cluster: Cluster, group: string): Promise<string[]> {
+  const key = redriveGroupOf(group);
+  const offsets = await fromCoordinator(cluster, { kind: 'group', key }, (signal) =>
+    groupOffsets(cluster, key, { signal }),
+  );
+  return [...new Set(offsets.filter(({ metadata }) => metadata.startsWith(REDRIVE_MARK)).map(({ topic }) => topic))];
+}
+
+/** Undefined for a share group, and if the user may not find out. Rejects if there are several. */
+async function consumerTopicOf(cluster: Cluster, group: string, signal?: AbortSignal): Promise<string | undefined> {
+  const whenDenied = recoverWith(undefined, 'GROUP_AUTHORIZATION_FAILED');
+  const topics = (await registeredTopicsOf(cluster, group).catch(whenDenied)) ?? [];
+  if (topics.length === 0 || (await sharePartitionsIfAny(cluster, group, signal).catch(whenDenied))?.length !== 0)
+    return undefined;
+  if (topics.length === 1) return topics[0];
+  throw new SluiceError('INVALID_CONFIG', `group ${group} has several dead-letter topics: ${topics.join(', ')}`, {
+    remedy: 'Name one with --topic or the topic option.',
   });
 }
 

@@ -1,4 +1,4 @@
-/** Counts and reads the dead letters of a group. See redrive.ts for redriving them. */
+/** Lists and finds the dead letters of a group. See redrive.ts for redriving them. */
 import { unpooled } from '../../../common/base/bytes/unpooled.ts';
 import { recoverWith } from '../../../common/base/errors.ts';
 import type { Offset, Timestamp, TopicPartition } from '../../../common/base/units.ts';
@@ -19,20 +19,23 @@ import type { CallSettings } from '../../admin/topics.ts';
 import { unlessAborted } from '../../base/abort.ts';
 import { brokerError } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import { listOffsetsAt } from '../../cluster/list-offsets.ts';
-import { PartitionReader } from '../../consumer/fetching/reader.ts';
+import { boundsOf, type Extent, readRange } from './dead-letter-log.ts';
+import { newestPage, parseCursor } from './dead-letter-pages.ts';
 import { deadLetterTopicOf } from './dead-letter-topic.ts';
 import { isOfQueue, readDeadLetter } from './found-dead-letter.ts';
+import { MAX_PREVIEW_BYTES } from './limits.ts';
 import { MAX_OTHER_QUEUES } from './redrive.ts';
-import { type RedriveProgress, redriveGroupOf, validProgress } from './redrive-progress.ts';
+import { redriveGroupOf, validProgress } from './redrive-progress.ts';
 
 export interface ListDeadLettersSettings extends CallSettings {
-  /** The dead-letter topic, which is required for a consumer group. Default: the topic of the share group. */
+  /** The dead-letter topic. Default: the topic of the share group, or the one that the consumer group has registered. */
   readonly topic?: string;
   /** The maximum number of dead letters to return. Default 100, at most 1000. */
   readonly limit?: number;
   /** Whether to include dead letters already handled by `redriveDeadLetters`. Default false. */
   readonly all?: boolean;
+  /** The `cursor` of the previous page, to continue with older dead letters. */
+  readonly cursor?: string;
 }
 
 export interface ListedDeadLetter {
@@ -68,28 +71,17 @@ export interface DeadLetterList {
   readonly letters: readonly ListedDeadLetter[];
   /** Whether older dead letters may exist. */
   readonly hasMore: boolean;
+  /** With `hasMore`, where the next page begins. A page can be empty if other groups have filled the topic. */
+  readonly cursor?: string;
   /** The partitions of `topic` that could not be read. */
   readonly unavailable: readonly UnavailablePartition[];
 }
 
 const DEFAULT_LIMIT = 100;
-const MAX_TEXT_BYTES = 1000;
+const MAX_REASON_LENGTH = 1000;
 /** The search limit per partition. It is needed because other groups may fill the same topic. */
 const MAX_SEARCHED_OFFSETS = 20_000;
 const MAX_PAGE_OFFSETS = 2000;
-
-interface Extent extends TopicPartition {
-  readonly start: Offset;
-  readonly end: Offset;
-  readonly progress: RedriveProgress;
-}
-
-/** Counts the records in `topic` that `redriveDeadLetters` has not handled. Rejects if a partition is unavailable. */
-export async function countDeadLetters(cluster: Cluster, group: string, topic: string): Promise<number> {
-  const { results, unavailable } = await extentsOf(cluster, group, topic);
-  if (unavailable.length > 0) throw incompleteResult(unavailable);
-  return results.reduce((sum, { start, end, progress }) => sum + progress.countOthers(start, end), 0);
-}
 
 interface ProgressSettings {
   /** Treats every dead letter as unhandled, so that no permission on the redrive group is needed. */
@@ -105,11 +97,15 @@ export function listDeadLetters(
   settings: ListDeadLettersSettings & ProgressSettings = {},
   onLetter?: DeadLetterListener,
 ): Promise<DeadLetterList> {
-  const { limit = DEFAULT_LIMIT, all = false, signal } = settings;
+  const { limit = DEFAULT_LIMIT, all = false, cursor, signal } = settings;
   const list = async (): Promise<DeadLetterList> => {
+    const ends = cursor === undefined ? undefined : parseCursor(cursor);
     const topic = settings.topic ?? (await deadLetterTopicOf(cluster, group, signal));
     const extents = await extentsOf(cluster, group, topic, settings);
-    const { results, unavailable } = await fromLeaders(cluster, extents.results, async (own, stop) => {
+    const unread = extents.results.map((each) =>
+      ends === undefined ? each : { ...each, end: Math.min(each.end, ends.get(each.partition) ?? 0) },
+    );
+    const { results, unavailable } = await fromLeaders(cluster, unread, async (own, stop) => {
       const search = {
         group,
         limit,
@@ -121,11 +117,12 @@ export function listDeadLetters(
       for (const extent of own) found.push({ ...extent, ...(await readNewest(cluster, extent, search)) });
       return found;
     });
-    const letters = results.flatMap((each) => each.letters).sort((left, right) => right.timestamp - left.timestamp);
+    const page = newestPage(results, limit);
     return {
       topic,
-      letters: await withKnownIds(cluster, group, letters.slice(0, limit)),
-      hasMore: letters.length > limit || results.some(({ hasMore }) => hasMore),
+      letters: await withKnownIds(cluster, group, page.letters),
+      hasMore: page.cursor !== undefined,
+      ...(page.cursor !== undefined && { cursor: page.cursor }),
       unavailable: [...extents.unavailable, ...unavailable],
     };
   };
@@ -206,16 +203,12 @@ export async function otherQueuesIn(
 ): Promise<string[]> {
   const names = new Set(known);
   for (const { partition, start, end } of (await extentsOf(cluster, group, topic)).results) {
-    if (start >= end) continue;
-    await using reader = await PartitionReader.open(cluster, {
-      partitions: [{ topic, partition }],
-      from: { offset: start },
-      until: () => Math.min(end, start + DEFAULT_LIMIT),
-      isolation: 'read_uncommitted',
-      whenOutOfRange: 'earliest',
-      maxWaitMs: 0,
-    });
-    for await (const record of reader) {
+    for await (const record of readRange(cluster, {
+      topic,
+      partition,
+      start,
+      end: Math.min(end, start + DEFAULT_LIMIT),
+    })) {
       const found = readDeadLetter(record, group);
       if (found !== undefined && isOfQueue(found) && found.letter.group !== group) names.add(found.letter.group);
     }
@@ -231,7 +224,13 @@ export async function otherQueuesIn(
   return found;
 }
 
-async function extentsOf(cluster: Cluster, group: string, topic: string, { ignoresProgress }: ProgressSettings = {}) {
+/** Does not wait for unavailable partitions. */
+export async function extentsOf(
+  cluster: Cluster,
+  group: string,
+  topic: string,
+  { ignoresProgress }: ProgressSettings = {},
+) {
   // `cluster.topic` would wait for a missing topic to appear.
   const [found] = (await cluster.retrying(undefined, () => cluster.fetchMetadata([topic]))).topics;
   if (found?.errorCode !== ErrorCode.NONE) {
@@ -247,18 +246,14 @@ async function extentsOf(cluster: Cluster, group: string, topic: string, { ignor
     cluster,
     readable.results,
     async (own, signal): Promise<Extent[]> => {
-      const offsetsAt = (at: 'earliest' | 'latest') => listOffsetsAt(cluster, own, at, { signal });
-      const [starts, ends] = await Promise.all([offsetsAt('earliest'), offsetsAt('latest')]);
-      const extents = own.map(async ({ partition }, index) => {
-        const { offset: end, leaderEpoch } = ends[index]!;
-        const stored = committed.find((each) => each.topic === topic && each.partition === partition);
-        const progress = await validProgress(cluster, stored, { end, leaderEpoch }, signal);
-        return { topic, partition, start: starts[index]!.offset, end, progress };
+      const extents = (await boundsOf(cluster, own, signal)).map(async (bounds) => {
+        const stored = committed.find((each) => each.topic === topic && each.partition === bounds.partition);
+        return { ...bounds, progress: await validProgress(cluster, stored, bounds, signal) };
       });
       return Promise.all(extents);
     },
   );
-  return { results, unavailable: [...readable.unavailable, ...unavailable] };
+  return { topicId: found.topicId, results, unavailable: [...readable.unavailable, ...unavailable] };
 }
 
 interface Search {
@@ -271,13 +266,13 @@ interface Search {
 
 async function readNewest(cluster: Cluster, extent: Extent, search: Search) {
   const letters: ListedDeadLetter[] = [];
-  let hasMore = false;
+  let unreadEnd: Offset | undefined;
   for await (const page of pagesFromEnd(cluster, extent, search)) {
     letters.push(...page.letters);
-    hasMore = page.hasMore;
+    ({ unreadEnd } = page);
     if (letters.length >= search.limit) break;
   }
-  return { letters, hasMore };
+  return { letters, unreadEnd };
 }
 
 /** Reads backward from the end of the partition in pages of increasing size. Each page is sorted newest first. */
@@ -287,18 +282,9 @@ async function* pagesFromEnd(cluster: Cluster, extent: Extent, { group, limit, a
   let before = end;
   let size = Math.min(limit, MAX_PAGE_OFFSETS);
   while (before > Math.max(first, end - MAX_SEARCHED_OFFSETS)) {
-    const [offset, until] = [Math.max(first, before - size), before];
-    await using reader = await PartitionReader.open(cluster, {
-      partitions: [{ topic, partition }],
-      from: { offset },
-      until: () => until,
-      isolation: 'read_uncommitted',
-      whenOutOfRange: 'earliest',
-      maxWaitMs: 0,
-      signal,
-    });
+    const offset = Math.max(first, before - size);
     const letters: ListedDeadLetter[] = [];
-    for await (const record of reader) {
+    for await (const record of readRange(cluster, { topic, partition, start: offset, end: before }, signal)) {
       const [letter] = all || !progress.has(record.offset) ? listed(record, group, extent) : [];
       if (letter === undefined) continue;
       letters.push(letter);
@@ -306,14 +292,14 @@ async function* pagesFromEnd(cluster: Cluster, extent: Extent, { group, limit, a
     }
     before = offset;
     size = Math.min(2 * size, MAX_PAGE_OFFSETS);
-    yield { letters: letters.reverse(), hasMore: before > first };
+    yield { letters: letters.reverse(), unreadEnd: before > first ? before : undefined };
   }
 }
 
 function listed(record: RecordView, group: string, { partition, progress }: Extent): ListedDeadLetter[] {
   const letter = readDeadLetter(record, group)?.letter;
   if (letter?.group !== group) return [];
-  const text = (bytes: Buffer | null) => bytes?.toString('utf8', 0, MAX_TEXT_BYTES) ?? null;
+  const text = (bytes: Buffer | null) => bytes?.toString('utf8', 0, MAX_PREVIEW_BYTES) ?? null;
   return [
     {
       jobId: jobIdOf(letter.partition, letter.offset, record.headers),
@@ -322,7 +308,7 @@ function listed(record: RecordView, group: string, { partition, progress }: Exte
       timestamp: Number(record.timestamp),
       source: { topic: letter.topic, partition: letter.partition, offset: BigInt(letter.offset) },
       deliveryCount: letter.deliveryCount ?? null,
-      reason: (letter.reason || letter.message)?.slice(0, MAX_TEXT_BYTES) ?? null,
+      reason: (letter.reason || letter.message)?.slice(0, MAX_REASON_LENGTH) ?? null,
       stack: letter.stack?.slice(0, MAX_STACK_LENGTH) ?? null,
       content: letter.content ?? null,
       key: text(record.key),

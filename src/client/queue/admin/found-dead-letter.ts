@@ -45,3 +45,8 @@ export function withoutBrokerHeaders({ key, value, headers }: RecordView): Recor
 export function isOfQueue({ letter, isOfConsumer }: FoundDeadLetter): boolean {
   return !isOfConsumer && letter.group === letter.topic;
 }
+
+/** A restore under a new name renames both a queue's topic and its group, and keeps the partitions and offsets. */
+export function returningTo(group: string, found: FoundDeadLetter): FoundDeadLetter {
+  return isOfQueue(found) ? { ...found, letter: { ...found.letter, topic: group } } : found;
+}

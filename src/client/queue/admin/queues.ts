@@ -12,8 +12,8 @@ import type { CallSettings } from '../../admin/topics.ts';
 import { unlessAborted } from '../../base/abort.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { QueueOptions, RateLimit } from '../queue.ts';
+import { countDeadLetters } from './count-dead-letters.ts';
 import { findDeadLetterTopic } from './dead-letter-topic.ts';
-import { countDeadLetters } from './dead-letters.ts';
 import {
   type CountedPartition,
   countPartitions,
@@ -81,7 +81,7 @@ export interface QueueDescription extends JobCounts {
   readonly isPaused: boolean | null;
   readonly rateLimit: RateLimit | null;
   readonly deadLetterTopic: string | null;
-  /** The number of records in `deadLetterTopic` that have not been redriven. */
+  /** The number of the group's dead letters that have not been redriven or skipped. */
   readonly dead: number | null;
   readonly partitions: readonly QueuePartition[];
   /** The most recent failures, newest first. */
@@ -102,6 +102,8 @@ const MAX_CONCURRENT_GROUPS = 32;
 const MAX_FAILURES = 20;
 const KAFKA_NOTE =
   'Apache Kafka reports only the number of unfinished jobs. The other counts require Sluice partition leaders.';
+const DEAD_BOUND_NOTE =
+  'The dead count may include dead letters of other groups, because not all of them could be read.';
 const INEXACT_NOTE = 'The waiting count may include delayed jobs until the leader has read the entire backlog.';
 
 /** Rejects with GROUP_ID_NOT_FOUND, UNSUPPORTED_GROUP_TYPE, or COORDINATOR_NOT_AVAILABLE during an outage. */
@@ -174,7 +176,7 @@ async function completeQueue(
   { id, workers, partitions: counted }: ReadGroup,
 ): Promise<QueueDescription> {
   const ofKafka = counted.filter(({ counts, error }) => counts === undefined && error === undefined);
-  const [positions, { note, ...settings }] = await Promise.all([
+  const [positions, { notes, ...settings }] = await Promise.all([
     ofKafka.length === 0 ? [] : storedPositions(cluster, id, ofKafka),
     readSettings(cluster, id),
   ]);
@@ -193,13 +195,13 @@ async function completeQueue(
     partitions,
     failures: await latestFailures(cluster, id, counted),
     problems: texts(problems),
-    notes: texts([ofKafka.length > 0 && KAFKA_NOTE, isInexact && INEXACT_NOTE, note]),
+    notes: texts([ofKafka.length > 0 && KAFKA_NOTE, isInexact && INEXACT_NOTE, ...notes]),
   };
 }
 
 type Settings = Pick<QueueDescription, 'isPaused' | 'rateLimit' | 'deadLetterTopic' | 'dead'>;
 
-async function readSettings(cluster: Cluster, id: string): Promise<Settings & { readonly note?: string }> {
+async function readSettings(cluster: Cluster, id: string): Promise<Settings & { readonly notes: readonly string[] }> {
   let settings: Settings = { isPaused: null, rateLimit: null, deadLetterTopic: null, dead: null };
   try {
     const [group] = allOrThrow(await describeConfigs(cluster, [{ type: 'group', name: id }], {}));
@@ -208,16 +210,19 @@ async function readSettings(cluster: Cluster, id: string): Promise<Settings & { 
     const max = Number(configs.get('sluice.queue.rate.max'));
     const rateLimit = max > 0 ? { max, perMs: Number(configs.get('sluice.queue.rate.ms')) } : null;
     settings = { isPaused: configs.get('sluice.queue.paused') === 'true', rateLimit, deadLetterTopic, dead: null };
-    if (deadLetterTopic !== null) return { ...settings, dead: await countDeadLetters(cluster, id, deadLetterTopic) };
-    const found = await findDeadLetterTopic(cluster, id);
-    if (found === undefined)
-      return { ...settings, note: 'Without a dead-letter topic, permanently failed jobs are dropped.' };
-    const note = `Jobs that reach the delivery limit are kept in ${found.name}, but rejected jobs are dropped.`;
-    if (found.isMissing) return { ...settings, note };
-    return { ...settings, deadLetterTopic: found.name, dead: await countDeadLetters(cluster, id, found.name), note };
+    const found = deadLetterTopic === null ? await findDeadLetterTopic(cluster, id) : undefined;
+    const topic = deadLetterTopic ?? found?.name;
+    if (topic === undefined)
+      return { ...settings, notes: ['Without a dead-letter topic, permanently failed jobs are dropped.'] };
+    const notes = found
+      ? [`Jobs that reach the delivery limit are kept in ${topic}, but rejected jobs are dropped.`]
+      : [];
+    if (found?.isMissing) return { ...settings, notes };
+    const { pending, isExact } = await countDeadLetters(cluster, id, topic);
+    return { ...settings, deadLetterTopic: topic, dead: pending, notes: isExact ? notes : [...notes, DEAD_BOUND_NOTE] };
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
-    return { ...settings, note: `The dead letters cannot be counted: ${error.message}` };
+    return { ...settings, notes: [`The dead letters cannot be counted: ${error.message}`] };
   }
 }
 

@@ -11,15 +11,6 @@ import { checkTopic } from '../queue-definition.ts';
 import { storedDeadLetterTopic } from './dead-letter-topic.ts';
 import { sharePartitionsIfAny } from './queue-counts.ts';
 
-export interface Refusal {
-  readonly reason: string;
-  /**
-   * Whether the next redrive considers the dead letter again. One that `to` would allow must never be passed over. One that no
-   * option allows must never keep the others from being sent.
-   */
-  readonly staysPending: 'always' | 'if-room' | 'never';
-}
-
 interface Request {
   readonly group: string;
   readonly to?: string | readonly string[];
@@ -68,18 +59,14 @@ export class RedriveDestinations {
     this.topics = new Set([...shared.map(({ topic }) => topic), ...allowed]);
   }
 
-  /** Rejects if the user may not find out whether the topic is compacted. */
-  async refusalOf({ topic, partition }: TopicPartition): Promise<Refusal | undefined> {
+  /** Returns the reason if the partition is refused. Rejects if the user may not find out whether the topic is compacted. */
+  async refusalOf({ topic, partition }: TopicPartition): Promise<string | undefined> {
     const name = partitionName(topic, partition);
-    if (!this.#sharePartitions.has(name) && !this.#allowed.has(topic)) {
-      if (await this.#hasStoredTopic()) return { reason: `the group does not read ${name}`, staysPending: 'never' };
-      const reason = `the group has no offsets in ${topic}. If the record came from there, allow the topic with --to`;
-      return { reason, staysPending: 'always' };
-    }
+    if (!this.#sharePartitions.has(name) && !this.#allowed.has(topic))
+      return `the group has no offsets in ${topic}. If the record came from there, allow the topic with --to`;
     const { partitions, isRefused } = await this.#describe(topic);
-    if (partition >= partitions) return { reason: `${name} does not exist`, staysPending: 'if-room' };
-    if (!isRefused) return undefined;
-    return { reason: `${topic} is compacted, so the old value would overwrite a newer one`, staysPending: 'if-room' };
+    if (partition >= partitions) return `${name} does not exist`;
+    return isRefused ? `${topic} is compacted, so the old value would overwrite a newer one` : undefined;
   }
 
   /** Whether an earlier redrive, which may have allowed other topics, could have written to the partition. */

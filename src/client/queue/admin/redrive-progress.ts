@@ -1,11 +1,18 @@
 /**
- * Tracks which dead letters in one partition have been redriven. Progress is stored as a consumer group's committed
+ * Tracks which dead letters in one partition have been redriven or skipped. Progress is stored as a consumer group's committed
  * offset. The offset is where the next full redrive starts, and the metadata lists later dead letters that were
- * redriven individually or beyond a refused one, plus the page in progress. The leader epoch detects whether the log has been truncated since.
+ * handled individually or beyond a pending one, plus the page in progress. The leader epoch detects whether the log has been truncated since.
  */
 import { SluiceError } from '../../../common/base/errors.ts';
 import type { LeaderEpoch, Offset, Timestamp, TopicPartition } from '../../../common/base/units.ts';
 import { REDRIVE_MARK, REDRIVE_SUFFIX } from '../../../common/config-names/queues.ts';
+import {
+  countOutside,
+  formatRanges,
+  mergeRanges,
+  parseRanges,
+  type Range,
+} from '../../../common/records/redrive-ranges.ts';
 import { commitGroupOffsets, type GroupOffset, groupOffsets } from '../../admin/groups.ts';
 import { allOrThrow } from '../../admin/outcome.ts';
 import { offsetsForLeaderEpochs } from '../../admin/partitions.ts';
@@ -14,8 +21,6 @@ import type { Cluster } from '../../cluster/cluster.ts';
 /** Kafka's default for offset.metadata.max.bytes. */
 const MAX_METADATA_LENGTH = 4096;
 const CENTURY_MS = 100 * 365 * 86_400_000;
-
-type Range = readonly [first: Offset, last: Offset];
 
 /** A page of dead letters that a redrive has started sending. All of its requeued records carry this timestamp. */
 export interface OpenPage {
@@ -45,7 +50,8 @@ export function redriveGroupOf(group: string): string {
   return `${group}${REDRIVE_SUFFIX}`;
 }
 
-export interface LogEnd extends TopicPartition {
+export interface Bounds extends TopicPartition {
+  readonly start: Offset;
   readonly end: Offset;
   /** The epoch of the leader that reported the end offset. */
   readonly leaderEpoch: LeaderEpoch;
@@ -55,7 +61,7 @@ export interface LogEnd extends TopicPartition {
 export async function validProgress(
   cluster: Cluster,
   stored: GroupOffset | undefined,
-  { end, leaderEpoch }: Pick<LogEnd, 'end' | 'leaderEpoch'>,
+  { end, leaderEpoch }: Pick<Bounds, 'end' | 'leaderEpoch'>,
   signal: AbortSignal | undefined,
 ): Promise<RedriveProgress> {
   if (stored === undefined || stored.leaderEpoch < 0 || stored.leaderEpoch === leaderEpoch)
@@ -67,8 +73,8 @@ export async function validProgress(
 
 export class RedriveProgress {
   nextOffset: Offset;
-  /** Sorted, non-adjacent ranges of dead letters that were redriven individually. */
-  #sentAlone: Range[];
+  /** Sorted, non-adjacent ranges of handled dead letters beyond `nextOffset`. */
+  #handled: Range[];
   openPage: OpenPage | undefined;
   #committed: Committed | undefined;
 
@@ -77,23 +83,22 @@ export class RedriveProgress {
     this.#committed = committed;
     this.openPage = parseOpenPage(committed?.metadata ?? '');
     this.nextOffset = Math.min(Number(committed?.offset ?? 0), end);
-    const stored = Array.from(
-      (committed?.metadata ?? '').matchAll(/(\d+)(?:-(\d+))?/g),
-      ([, first, last = first]): Range => [Number(first), Math.min(Number(last), end - 1)],
-    );
-    this.#sentAlone = merged(stored.filter(([first, last]) => first <= last));
+    this.#handled = parseRanges(committed?.metadata ?? '', end);
   }
 
   /** Whether a full redrive would skip this offset. */
   has(offset: Offset): boolean {
-    return offset < this.nextOffset || this.#sentAlone.some(([first, last]) => first <= offset && offset <= last);
+    return offset < this.nextOffset || this.#handled.some(([first, last]) => first <= offset && offset <= last);
   }
 
   /** Counts the offsets in [start, end) that a full redrive would read. */
   countOthers(start: Offset, end: Offset): number {
-    const from = Math.max(start, this.nextOffset);
-    const within = ([first, last]: Range): number => Math.max(0, Math.min(last + 1, end) - Math.max(first, from));
-    return this.#sentAlone.reduce((count, range) => count - within(range), Math.max(0, end - from));
+    return countOutside(this.#handled, Math.max(start, this.nextOffset), end);
+  }
+
+  /** Changes whenever the handled offsets do. */
+  get version(): string {
+    return `${this.nextOffset} ${formatRanges(this.#handled)}`;
   }
 
   hasRoomFor(offsets: readonly Offset[]): boolean {
@@ -108,75 +113,70 @@ export class RedriveProgress {
     });
   }
 
-  addSentAlone(offsets: readonly Offset[]): void {
-    this.#sentAlone = this.#with(offsets);
-  }
-
-  /** Whether the page's pending dead letters leave half of the stored progress for gaps that must be tracked. */
-  hasSpareRoomForPage(page: HandledPage): boolean {
-    return this.#fitsPage(page, MAX_METADATA_LENGTH / 2);
+  add(offsets: readonly Offset[]): void {
+    this.#handled = this.#with(offsets);
   }
 
   /** Throws if the pending dead letters would split the progress into too many ranges to store. */
   checkRoomForPage(page: HandledPage): void {
-    if (this.#fitsPage(page, MAX_METADATA_LENGTH)) return;
+    const { ranges } = advanced(this.nextOffset, [...this.#handled, ...rangesOf(page)]);
+    if (fits(ranges) || formatRanges(ranges).length <= formatRanges(this.#handled).length) return;
     throw new SluiceError(
       'OFFSET_METADATA_TOO_LARGE',
       'redrive stopped because too many refused dead letters are pending',
       {
-        remedy: 'If they came from the topics that they name, allow those with --to. A dry run shows the topics.',
+        remedy:
+          'A dry run shows why they are refused. Allow their topic with --to, or give them up with --skip, and then redrive again.',
       },
     );
   }
 
   addPage(page: HandledPage): void {
-    this.#sentAlone = merged([...this.#sentAlone, ...rangesOf(page)]);
-  }
-
-  #fitsPage(page: HandledPage, maxLength: number): boolean {
-    const { ranges } = advanced(this.nextOffset, [...this.#sentAlone, ...rangesOf(page)]);
-    return fits(ranges, maxLength) || textOf(ranges).length <= textOf(this.#sentAlone).length;
+    this.#handled = mergeRanges([...this.#handled, ...rangesOf(page)]);
   }
 
   #with(offsets: readonly Offset[]): Range[] {
-    const all = [...this.#sentAlone, ...offsets.map((offset): Range => [offset, offset])];
-    return merged(all).filter(([, last]) => last >= this.nextOffset);
+    const all = [...this.#handled, ...offsets.map((offset): Range => [offset, offset])];
+    return mergeRanges(all).filter(([, last]) => last >= this.nextOffset);
   }
 
   /**
    * Rejects if a concurrent redrive has saved its progress in the meantime, because both would send the same records.
    */
-  async save(cluster: Cluster, group: string, { topic, partition, leaderEpoch }: LogEnd): Promise<void> {
+  async save(cluster: Cluster, group: string, { topic, partition, start, leaderEpoch }: Bounds): Promise<void> {
     const offsets = await groupOffsets(cluster, redriveGroupOf(group));
     const stored = offsets.find((each) => each.topic === topic && each.partition === partition);
-    if (stored?.offset !== this.#committed?.offset || (stored?.metadata ?? '') !== (this.#committed?.metadata ?? '')) {
+    // A consumer may have registered the partition meanwhile. Its bare mark is no progress.
+    const isRegistration = this.#committed === undefined && stored?.metadata === REDRIVE_MARK && stored.offset <= start;
+    const isUnchanged = stored?.offset === this.#committed?.offset && stored?.metadata === this.#committed?.metadata;
+    if (!isUnchanged && !isRegistration) {
       throw new SluiceError('INVALID_REQUEST', `redrive stopped because another redrive of group ${group} is running`, {
         remedy: 'Run only one redrive at a time. The last page of up to 200 dead letters may have been sent twice.',
       });
     }
-    ({ nextOffset: this.nextOffset, ranges: this.#sentAlone } = advanced(this.nextOffset, this.#sentAlone));
+    ({ nextOffset: this.nextOffset, ranges: this.#handled } = advanced(this.nextOffset, this.#handled));
     const openPage = this.openPage && this.hasRoomFor([]) ? formatOpenPage(this.openPage) : '';
     const committed = {
       topic,
       partition,
       committedLeaderEpoch: leaderEpoch,
       offset: this.nextOffset,
-      metadata: REDRIVE_MARK + textOf(this.#sentAlone) + openPage,
+      metadata: REDRIVE_MARK + formatRanges(this.#handled) + openPage,
     };
     allOrThrow(await commitGroupOffsets(cluster, redriveGroupOf(group), [committed], { kafkaRetentionMs: CENTURY_MS }));
     this.#committed = { offset: BigInt(committed.offset), metadata: committed.metadata };
   }
 }
 
-function fits(ranges: readonly Range[], maxLength = MAX_METADATA_LENGTH): boolean {
-  return REDRIVE_MARK.length + textOf(ranges).length + MAX_OPEN_PAGE_LENGTH <= maxLength;
+function fits(ranges: readonly Range[]): boolean {
+  return REDRIVE_MARK.length + formatRanges(ranges).length + MAX_OPEN_PAGE_LENGTH <= MAX_METADATA_LENGTH;
 }
 
 /** Moves `offset` past the ranges that adjoin it, and returns the others. */
 function advanced(offset: Offset, all: readonly Range[]): { nextOffset: Offset; ranges: Range[] } {
   let nextOffset = offset;
   const ranges: Range[] = [];
-  for (const range of merged(all)) {
+  for (const range of mergeRanges(all)) {
     if (range[0] > nextOffset) ranges.push(range);
     else nextOffset = Math.max(nextOffset, range[1] + 1);
   }
@@ -199,18 +199,4 @@ function parseOpenPage(metadata: string): OpenPage | undefined {
   if (text === undefined) return undefined;
   const [first, last, timestamp] = text.split(' ').map(Number);
   return { first: first!, last: last!, timestamp: timestamp! };
-}
-
-function merged(ranges: readonly Range[]): Range[] {
-  const result: [Offset, Offset][] = [];
-  for (const [first, last] of ranges.toSorted(([left], [right]) => left - right)) {
-    const previous = result.at(-1);
-    if (previous !== undefined && first <= previous[1] + 1) previous[1] = Math.max(previous[1], last);
-    else result.push([first, last]);
-  }
-  return result;
-}
-
-function textOf(ranges: readonly Range[]): string {
-  return ranges.map(([first, last]) => (first === last ? `${first},` : `${first}-${last},`)).join('');
 }

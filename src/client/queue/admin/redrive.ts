@@ -6,76 +6,35 @@ import { exactTimestampOf } from '../../../common/base/exact-values.ts';
 import { type Offset, partitionName, type Timestamp, type TopicPartition } from '../../../common/base/units.ts';
 import { retriedHeaders } from '../../../common/records/job-headers.ts';
 import type { RecordView } from '../../../common/records/reader.ts';
-import { groupOffsets } from '../../admin/groups.ts';
 import { aborted } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import { listOffsetsAt } from '../../cluster/list-offsets.ts';
-import { PartitionReader } from '../../consumer/fetching/reader.ts';
 import { allowRecordsUpTo } from '../../producer/options.ts';
 import { ProducerCore } from '../../producer/producer-core.ts';
+import { boundsOf, extentsToChange, pagesOf, readAt, readRange } from './dead-letter-log.ts';
 import { deadLetterTopicOf } from './dead-letter-topic.ts';
 import {
   type FoundDeadLetter,
   isOfQueue,
   type RecordContent,
   readDeadLetter,
+  returningTo,
   withoutBrokerHeaders,
 } from './found-dead-letter.ts';
 import { RedriveDestinations } from './redrive-destinations.ts';
-import { type LogEnd, type RedriveProgress, redriveGroupOf, validProgress } from './redrive-progress.ts';
+import type { Bounds, RedriveProgress } from './redrive-progress.ts';
+import {
+  type DeadLetterPosition,
+  MAX_SKIPPED_DETAILS,
+  offsetsIn,
+  type RedriveRequest,
+  type RedriveResult,
+} from './redrive-request.ts';
+import { skipDeadLetters } from './skip-dead-letters.ts';
 import { WrittenRecords } from './written-records.ts';
 
-/** A position in the dead-letter topic. */
-export interface DeadLetterPosition {
-  readonly partition: number;
-  readonly offset: Offset | bigint;
-}
-
-export interface RedriveRequest {
-  /** The queue's group, share group or consumer group. Dead letters of other groups in the same topic are ignored. */
-  readonly group: string;
-  /** The dead-letter topic, which is required for a consumer group. Default: the topic of the share group. */
-  readonly topic?: string;
-  /**
-   * Allows records to return to these topics, although the group has no offsets there. It never changes where a record is
-   * sent.
-   */
-  readonly to?: string | readonly string[];
-  /**
-   * Redrives another queue's dead letters instead, for example when `group` was restored from that queue under a new
-   * name. Progress is tracked on the source queue, so no dead letter is sent to both.
-   */
-  readonly from?: string;
-  /**
-   * Redrives only these records, even if they were redriven before. Default: all existing dead letters not yet
-   * redriven.
-   */
-  readonly records?: readonly DeadLetterPosition[];
-  readonly signal?: AbortSignal;
-  /** Called each time progress is saved. */
-  readonly onProgress?: (result: RedriveResult) => void;
-}
-
-export interface RedriveResult {
-  readonly sent: number;
-  readonly skippedCount: number;
-  /**
-   * The first 1000 dead letters that could not be sent. They remain in the topic and can be selected later. Those whose
-   * destination needs `to` are also considered by the next redrive, unless the group has a stored dead-letter topic name.
-   */
-  readonly skipped: readonly { readonly partition: number; readonly offset: Offset; readonly reason: string }[];
-  /** The names of up to 10 other queues whose dead letters were encountered, if any. Use `from` to redrive them. */
-  readonly otherQueues?: readonly string[];
-}
-
-const MAX_PAGE_RECORDS = 200;
-const MAX_PAGE_BYTES = 4 * 2 ** 20;
-const MAX_SKIPPED_DETAILS = 1000;
 export const MAX_OTHER_QUEUES = 10;
 /** Brokers can write duplicate dead letters. A duplicate follows the original within the share partition's window. */
 const MAX_REMEMBERED = 100_000;
-/** Offsets that are further apart than this are fetched in separate reads. */
-const MAX_GAP = 1000;
 /** Kafka's default for message.timestamp.after.max.ms. */
 const MAX_CLOCK_SKEW_MS = 3_600_000;
 /** Uses compression, because a record may have fit in its topic only when compressed. */
@@ -87,62 +46,45 @@ const REJECTED_RECORD: ReadonlySet<string> = new Set([
   'INVALID_RECORD',
 ]);
 
-/** Without `request.records`, the redrive of each partition stops at the offset that `endOf` returns. */
+/** What only Sluice's own tools ask for. */
+export interface RedriveGuards {
+  /** Without `records`, each partition is handled up to this offset. */
+  readonly endOf?: (partition: TopicPartition) => Offset;
+  /** Rejects instead of sending one of `records` that was already handled. */
+  readonly onlyPending?: boolean;
+}
+
 export async function redriveDeadLetters(
   cluster: Cluster,
   request: RedriveRequest,
-  endOf?: (partition: TopicPartition) => Offset,
+  { endOf, onlyPending }: RedriveGuards = {},
 ): Promise<RedriveResult> {
   const { group, from: owner = group, records, signal } = request;
   const topic = request.topic ?? (await deadLetterTopicOf(cluster, group, signal));
+  if (request.skip) return skipDeadLetters(cluster, { ...request, topic }, endOf);
   const destinations = await RedriveDestinations.of(cluster, request);
-  const { partitions } = await cluster.topic(topic, { signal });
-  const allBounds = await boundsOf(
-    cluster,
-    partitions.map(({ partition }) => ({ topic, partition })),
-    signal,
-  );
-  const committed = await groupOffsets(cluster, redriveGroupOf(owner), { signal });
+  const extents = await extentsToChange(cluster, { group: owner, topic }, signal);
   await using producer = new ProducerCore(cluster, PRODUCER_OPTIONS);
   const redrive = new Redrive(cluster, producer, request, destinations);
-  for (const bounds of allBounds) {
-    const stored = committed.find((each) => each.topic === topic && each.partition === bounds.partition);
-    const progress = await validProgress(cluster, stored, bounds, signal);
-    if (stored !== undefined && stored.offset > bounds.end) await progress.save(cluster, owner, bounds);
+  for (const { progress, ...bounds } of extents) {
     await redrive.recover(bounds, progress);
-    const chosen = records
-      ?.filter(({ partition }) => partition === bounds.partition)
-      .map(({ offset }) => Number(offset));
+    const chosen = records && offsetsIn(records, bounds);
+    const handled = onlyPending ? chosen?.find((offset) => progress.has(offset)) : undefined;
+    if (handled !== undefined) throw alreadyHandled({ partition: bounds.partition, offset: handled });
     await (chosen === undefined
       ? redrive.sendAll(bounds, progress, endOf?.(bounds))
       : redrive.sendChosen(bounds, progress, chosen));
   }
   for (const { partition, offset } of records ?? []) {
-    if (partition >= partitions.length) redrive.skip(partition, Number(offset), 'the partition does not exist');
+    if (partition >= extents.length) redrive.skip(partition, Number(offset), 'the partition does not exist');
   }
   return redrive.result;
 }
 
-interface Bounds extends LogEnd {
-  readonly start: Offset;
-}
-
-/**
- * End offsets are captured up front, so that a record that fails again during the redrive is not sent a second time.
- */
-export async function boundsOf(
-  cluster: Cluster,
-  partitions: TopicPartition[],
-  signal?: AbortSignal,
-): Promise<Bounds[]> {
-  const at = (place: 'earliest' | 'latest') => listOffsetsAt(cluster, partitions, place, { signal });
-  const [starts, ends] = await Promise.all([at('earliest'), at('latest')]);
-  return partitions.map((each, index) => ({
-    ...each,
-    start: starts[index]!.offset,
-    end: ends[index]!.offset,
-    leaderEpoch: ends[index]!.leaderEpoch,
-  }));
+export function alreadyHandled({ partition, offset }: DeadLetterPosition): SluiceError {
+  return new SluiceError('JOB_NOT_FOUND', `dead letter ${partition}:${offset} was already sent again or skipped`, {
+    remedy: 'To send it anyway, include handled records in the list.',
+  });
 }
 
 class Redrive {
@@ -189,9 +131,9 @@ class Redrive {
       sent.push(found.record.offset);
       this.#remember(found);
     };
-    const [from, before] = [Math.max(bounds.start, openPage.first), Math.min(bounds.end, openPage.last + 1)];
+    const [start, end] = [Math.max(bounds.start, openPage.first), Math.min(bounds.end, openPage.last + 1)];
     try {
-      for await (const page of from < before ? pagesOf(this.#read(bounds, from, before)) : []) {
+      for await (const page of pagesOf(readRange(this.#cluster, { ...bounds, start, end }))) {
         const deadLetters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownDeadLetter(record)));
         for (const ofSource of bySource(deadLetters)) {
           if (await this.#destinations.mayHaveReceived(ofSource[0]!.letter))
@@ -202,7 +144,7 @@ class Redrive {
       if (!(error instanceof SluiceError && error.code === 'TOPIC_AUTHORIZATION_FAILED')) throw error;
     }
     // If they do not fit in the stored progress, only this redrive remembers them.
-    if (progress.hasRoomFor(sent)) progress.addSentAlone(sent);
+    if (progress.hasRoomFor(sent)) progress.add(sent);
     progress.openPage = undefined;
     await progress.save(this.#cluster, this.#owner, bounds);
     this.#cluster.log.warn(
@@ -217,11 +159,10 @@ class Redrive {
     let first = Math.max(bounds.start, progress.nextOffset);
     if (first >= before) return;
     progress.nextOffset = first;
-    for await (const page of pagesOf(this.#read(bounds, first, before))) {
+    for await (const page of pagesOf(readRange(this.#cluster, { ...bounds, start: first, end: before }))) {
       const deadLetters = page.flatMap((record) => (progress.has(record.offset) ? [] : this.#ownDeadLetter(record)));
-      const { allowed, pending, mustStayPending } = await this.#admit(bounds, deadLetters);
+      const { allowed, pending } = await this.#admit(bounds, deadLetters);
       const handled = { first, last: page.at(-1)!.offset, pending };
-      if (!progress.hasSpareRoomForPage(handled)) handled.pending = mustStayPending;
       progress.checkRoomForPage(handled);
       await this.#send(bounds, progress, allowed);
       progress.addPage(handled);
@@ -236,11 +177,11 @@ class Redrive {
     progress.checkRoomFor(offsets);
     await progress.save(this.#cluster, this.#owner, bounds);
     const missing = new Set(offsets);
-    for await (const page of pagesOf(this.#readAt(bounds, offsets))) {
+    for await (const page of pagesOf(readAt(this.#cluster, bounds, offsets))) {
       const deadLetters = page.flatMap((record) => this.#ownDeadLetter(record));
       for (const { record } of deadLetters) missing.delete(record.offset);
       const { allowed } = await this.#admit(bounds, deadLetters);
-      progress.addSentAlone(await this.#send(bounds, progress, allowed));
+      progress.add(await this.#send(bounds, progress, allowed));
       await this.#save(bounds, progress);
     }
     for (const offset of missing) this.skip(bounds.partition, offset, 'the group has no dead letter at this offset');
@@ -250,28 +191,25 @@ class Redrive {
     const found = readDeadLetter(record, this.#owner);
     if (found === undefined) return [];
     const { letter } = found;
-    if (letter.group === this.#owner) {
-      // A restore under a new name renames both the topic and the group, and keeps the partitions and offsets.
-      return [isOfQueue(found) ? { ...found, letter: { ...letter, topic: this.#request.group } } : found];
-    }
+    if (letter.group === this.#owner) return [returningTo(this.#request.group, found)];
     const isOther = isOfQueue(found) && letter.group !== this.#request.group;
     if (isOther && this.#otherQueues.size < MAX_OTHER_QUEUES) this.#otherQueues.add(letter.group);
     return [];
   }
 
-  /** Skips the dead letters whose destination is refused. `pending` has the offsets of those that should stay unhandled. */
+  /** Reports the dead letters whose destination is refused. `pending` has their offsets. */
   async #admit({ partition }: Bounds, deadLetters: readonly FoundDeadLetter[]) {
     const allowed: FoundDeadLetter[] = [];
     const pending: Offset[] = [];
-    const mustStayPending: Offset[] = [];
     for (const found of deadLetters) {
       const refusal = await this.#destinations.refusalOf(found.letter);
       if (refusal === undefined) allowed.push(found);
-      else this.skip(partition, found.record.offset, refusal.reason);
-      if (refusal !== undefined && refusal.staysPending !== 'never') pending.push(found.record.offset);
-      if (refusal?.staysPending === 'always') mustStayPending.push(found.record.offset);
+      else {
+        this.skip(partition, found.record.offset, refusal);
+        pending.push(found.record.offset);
+      }
     }
-    return { allowed, pending, mustStayPending };
+    return { allowed, pending };
   }
 
   async #save(at: Bounds, progress: RedriveProgress): Promise<void> {
@@ -336,7 +274,7 @@ class Redrive {
     if (references.size === 0) return;
     const { topic, partition } = deadLetters[0]!.letter;
     const [bounds] = await boundsOf(this.#cluster, [{ topic, partition }]);
-    for await (const page of pagesOf(this.#readAt(bounds!, [...references.keys()]))) {
+    for await (const page of pagesOf(readAt(this.#cluster, bounds!, [...references.keys()]))) {
       const originals = page.filter((original) => isOriginalOf(original, references.get(original.offset)!));
       await Promise.all(
         originals.map((original) => visit(withoutBrokerHeaders(original), references.get(original.offset)!)),
@@ -351,30 +289,6 @@ class Redrive {
       );
     }
   }
-
-  async *#readAt(bounds: Bounds, offsets: readonly Offset[]): AsyncGenerator<RecordView> {
-    const wanted = new Set(offsets.filter((offset) => offset >= bounds.start && offset < bounds.end));
-    const sorted = [...wanted].sort((left, right) => left - right);
-    for (let first = 0, last = 0; first < sorted.length; first = ++last) {
-      while (last + 1 < sorted.length && sorted[last + 1]! - sorted[last]! <= MAX_GAP) last++;
-      for await (const record of this.#read(bounds, sorted[first]!, sorted[last]! + 1)) {
-        if (wanted.has(record.offset)) yield record;
-      }
-    }
-  }
-
-  async *#read({ topic, partition }: TopicPartition, offset: Offset, before: Offset): AsyncGenerator<RecordView> {
-    await using reader = await PartitionReader.open(this.#cluster, {
-      partitions: [{ topic, partition }],
-      from: { offset },
-      until: () => before,
-      isolation: 'read_uncommitted',
-      whenOutOfRange: 'earliest',
-      maxWaitMs: 0,
-      prefetchBytes: MAX_PAGE_BYTES,
-    });
-    yield* reader;
-  }
 }
 
 function bySource(deadLetters: readonly FoundDeadLetter[]): Iterable<FoundDeadLetter[]> {
@@ -385,16 +299,4 @@ function bySource(deadLetters: readonly FoundDeadLetter[]): Iterable<FoundDeadLe
 function isOriginalOf(original: RecordView, { record, letter }: FoundDeadLetter): boolean {
   if (letter.timestamp !== undefined) return exactTimestampOf(original) === letter.timestamp;
   return original.timestamp <= record.timestamp + MAX_CLOCK_SKEW_MS;
-}
-
-async function* pagesOf(records: AsyncIterable<RecordView>): AsyncGenerator<RecordView[]> {
-  let [page, bytes] = [[] as RecordView[], 0];
-  for await (const record of records) {
-    page.push(record);
-    bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0);
-    if (page.length < MAX_PAGE_RECORDS && bytes < MAX_PAGE_BYTES) continue;
-    yield page;
-    [page, bytes] = [[], 0];
-  }
-  if (page.length > 0) yield page;
 }

@@ -40,6 +40,8 @@ const response = message('ApiVersionsResponse', '0-5', '3+', {
   clusterId: string('3+', { nullable: '3+', tag: SLUICE_TAG, default: null, ignorable: true }),
   /** Only in responses to Sluice clients. The broker closes the connection after a larger request, without saying why. */
   maxRequestBytes: int32('3+', { tag: SLUICE_TAG + 1, default: -1, ignorable: true }),
+  /** Only in responses to Sluice clients. Other brokers would skip `ifAbsent` in OffsetCommit, and overwrite the offset. */
+  commitsIfAbsent: bool('3+', { tag: SLUICE_TAG + 2, default: false, ignorable: true }),
 });
 
 const since = {

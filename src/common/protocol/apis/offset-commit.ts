@@ -1,6 +1,7 @@
 import {
   api,
   array,
+  bool,
   type Decoded,
   type Encodable,
   exactInt64,
@@ -11,6 +12,7 @@ import {
   string,
   uuid,
 } from '../schema.ts';
+import { SLUICE_TAG } from '../sluice-tag.ts';
 
 const request = message('OffsetCommitRequest', '2-10', '8+', {
   groupId: string('0+'),
@@ -28,6 +30,8 @@ const request = message('OffsetCommitRequest', '2-10', '8+', {
       committedMetadata: string('0+', { nullable: '0+' }),
     }),
   }),
+  /** Partitions that have an offset keep it, without an error. Only for brokers that announce `commitsIfAbsent`. */
+  ifAbsent: bool('8+', { tag: SLUICE_TAG, default: false }),
 });
 
 const response = message('OffsetCommitResponse', '2-10', '8+', {

@@ -1,6 +1,6 @@
 /** ListGroups, DescribeGroups (classic groups only), DeleteGroups, and the progress of groups. */
 
-import type { Offset } from '../../../common/base/units.ts';
+import type { Offset, TopicPartition } from '../../../common/base/units.ts';
 import type { DeleteGroupsResponse } from '../../../common/protocol/apis/delete-groups.ts';
 import { type DescribeGroupsResponse, describeGroups } from '../../../common/protocol/apis/describe-groups.ts';
 import type { ListGroupsResponse } from '../../../common/protocol/apis/list-groups.ts';
@@ -98,7 +98,13 @@ export function deleteGroup(shard: GroupContext, groupId: string): GroupResult<D
 export interface GroupProgress {
   readonly groupId: string;
   readonly members: number;
-  readonly partitions: readonly { readonly topic: string; readonly partition: number; readonly offset: Offset }[];
+  readonly partitions: readonly PartitionProgress[];
+}
+
+interface PartitionProgress extends TopicPartition {
+  readonly offset: Offset;
+  /** The offset's metadata, if the offset tracks redriven dead letters instead of a consumer. */
+  readonly redriveMetadata: string | undefined;
 }
 
 /** Omits stale offsets and those of deleted topics. Undefined for an empty group that has no others. */
@@ -109,7 +115,13 @@ export function groupProgress(context: GroupContext, group: Group): GroupProgres
   );
   const partitions = all
     .filter((each) => !isDeletedTopic(context, each.topic, each.committed.topicId) && !isStale(context, group, each))
-    .map(({ topic, partition, committed }) => ({ topic, partition, offset: Number(committed.offset) }));
+    .map(({ topic, partition, committed }) => ({
+      topic,
+      partition,
+      offset: Number(committed.offset),
+      redriveMetadata:
+        members.size === 0 && isRedriveProgress(context, groupId, topic) ? committed.metadata : undefined,
+    }));
   if (all.length > 0 && partitions.length === 0 && canBeReplaced(group)) return undefined;
   return { groupId, members: members.size, partitions };
 }

@@ -617,6 +617,12 @@ export interface GroupSummary {
 
 /** `GET /api/groups/ID` */
 export interface GroupDetails extends GroupSummary {
+  /** The topics in which a consumer group has pending dead letters. `pending` is null if unknown, and an upper bound unless `isExact`. */
+  readonly deadLetters?: readonly {
+    readonly topic: string;
+    readonly pending: number | null;
+    readonly isExact: boolean;
+  }[];
   /** Retention problems that `sluice doctor` reports for this group, if any. */
   readonly problems?: readonly Problem[];
   /** The offsets topic is missing a leader or replicas, so commits may fail and lag does not imply slow consumers. */
@@ -1111,6 +1117,8 @@ export interface QueueList {
 
 /** GET /api/queues/:id */
 export interface QueueDetails extends QueueSummary {
+  /** The group's topics that are queues. Empty for a plain share group. */
+  readonly queueTopics: readonly string[];
   readonly partitionList: readonly (JobCounts & {
     readonly topic: string;
     readonly partition: number;
@@ -1136,8 +1144,8 @@ export interface QueueDetails extends QueueSummary {
 }
 
 /**
- * GET /api/queues/:id/dead-letters: the newest 100. `all=1` includes those that were already redriven or skipped. With `topic`,
- * which names the dead-letter topic, `:id` may be a consumer group.
+ * GET /api/queues/:id/dead-letters: the newest 100, or those after `cursor`. `all=1` includes those that were already redriven or
+ * skipped. With `topic`, which names the dead-letter topic, `:id` may be a consumer group.
  */
 export interface DeadLetters {
   readonly topic: string;
@@ -1161,6 +1169,10 @@ export interface DeadLetters {
     readonly isHandled: boolean;
   }[];
   readonly hasMore: boolean;
+  /** With `hasMore`, where the next page begins. */
+  readonly cursor?: string;
+  /** Dead letters can outlive their group. */
+  readonly isGroupMissing: boolean;
   readonly unavailablePartitions: number;
 }
 
@@ -1225,7 +1237,12 @@ export interface JobDetails extends ListedJob {
   /** The last 10, oldest first. */
   readonly failures: readonly { readonly attempt: number; readonly reason: string; readonly stack?: string }[];
   /** Only set if the leader no longer tracks the job, in which case the details come from its dead-letter record. */
-  readonly letter: { readonly partition: number; readonly offset: string; readonly isHandled: boolean } | null;
+  readonly letter: {
+    readonly partition: number;
+    readonly offset: string;
+    readonly isHandled: boolean;
+    readonly hasCopy: boolean;
+  } | null;
 }
 
 /** POST /api/queues/:id/retry and /api/queues/:id/cancel, for up to 100 jobs. Both fail if no job is changed. */
@@ -1284,6 +1301,8 @@ export interface RedriveRequest {
   readonly topic?: string;
   /** Defaults to all records that have not been redriven yet. */
   readonly records?: readonly { readonly partition: number; readonly offset: string }[];
+  /** Sends `records` even if they were already redriven or skipped. Otherwise that is an error. */
+  readonly resend?: boolean;
 }
 
 export interface RedriveResponse {

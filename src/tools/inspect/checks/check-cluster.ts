@@ -35,6 +35,7 @@ import {
   checkVersions,
 } from './cluster-checks.ts';
 import { checkAdvertisedListeners, checkBootstrapServers, Prober } from './connection-checks.ts';
+import { checkPendingDeadLetters } from './dead-letter-checks.ts';
 import { checkFeatures, checkSilentBrokerLimits, findInterruptedRebuilds } from './feature-checks.ts';
 import type { Finding, Findings } from './findings.ts';
 import { checkGroups, checkLagTrends } from './group-checks.ts';
@@ -179,6 +180,7 @@ export async function checkCluster(
     if (topics.includes(TRANSACTION_STATE_TOPIC) && silent.size === 0)
       checks.push(['hanging-transaction', () => checkHangingTransactions(cluster, topics, findings)]);
     checks.push(['dead-letters', () => checkQueues(cluster, brokers, findings)]);
+    checks.push(['pending-dead-letters', () => checkPendingDeadLetters(cluster, brokers, findings)]);
     checks.push(['dead-letter-retention', () => checkDeadLetterRetention(admin, topics, findings)]);
     checks.push(['schemas', () => checkSchemasTopic(admin, { state, brokers }, findings)]);
     checks.push(['tier-uploads', () => checkTier(cluster, brokers, findings)]);

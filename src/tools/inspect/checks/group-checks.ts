@@ -19,6 +19,7 @@ import {
   type WaitingPartition,
 } from '../lag/stuck-groups.ts';
 import { readableJson } from '../record-text/json-escapes.ts';
+import { redriveOwnerOf } from '../redrive-groups.ts';
 import type { Advice, Findings, RecordLocation } from './findings.ts';
 import { reportAllDeletedOffsets } from './retention-checks.ts';
 import { MEMBER_FAILURES, STOPPED_ADVICE, STUCK_ADVICE } from './stuck-advice.ts';
@@ -32,7 +33,9 @@ export async function checkGroups(
   { brokers, stuckAfterMs }: { readonly brokers: readonly BrokerId[]; readonly stuckAfterMs: number | undefined },
   findings: Findings,
 ): Promise<GroupProgress> {
-  const groups = withoutStaleOffsets(await allGroups(cluster, brokers));
+  const groups = withoutStaleOffsets(await allGroups(cluster, brokers)).filter(
+    (group) => redriveOwnerOf(group) === undefined,
+  );
   const names = new Set(groups.flatMap(({ offsets }) => offsets.map(({ topic }) => topic)));
   const topics = [...names].flatMap((name) => cluster.lastKnownTopic(name) ?? []);
   const [starts, ends] = await Promise.all([

@@ -1,6 +1,6 @@
 /** Formats a queue for display in the CLI and the console. */
 import type { QueueDescription } from '../../../client/queue/admin/queues.ts';
-import type { DeadLetterPosition } from '../../../client/queue/admin/redrive.ts';
+import type { DeadLetterPosition } from '../../../client/queue/admin/redrive-request.ts';
 import { formatExactDuration } from '../../../common/base/text/quantities.ts';
 
 const MAX_TEXT_LENGTH = 80;

@@ -41,7 +41,10 @@ export const handleApiVersions = (
         apiKeys: supportedApis(context.connection.listenerName, kindOf(name)),
         supportedFeatures: featuresFor(services, context.header.apiVersion),
         ...(kindOf(name) === 'node' && { clusterId: image.clusterId }),
-        ...(kindOf(name) === 'client' && { maxRequestBytes: context.connection.maxRequestBytes }),
+        ...(kindOf(name) === 'client' && {
+          maxRequestBytes: context.connection.maxRequestBytes,
+          commitsIfAbsent: true,
+        }),
         finalizedFeaturesEpoch: image.offset,
         finalizedFeatures: finalizedFeatures(services).map(([name, level]) => ({
           name,

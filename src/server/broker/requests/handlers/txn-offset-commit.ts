@@ -48,7 +48,7 @@ export const handleTxnOffsetCommit = (services: BrokerServices) =>
             return failAll(topics, coordinatorError(verification.errorCode));
           }
           const transaction = { producerId, producerEpoch, verification };
-          const commit = { retentionTimeMs: NO_RETENTION, ...request, topics };
+          const commit = { retentionTimeMs: NO_RETENTION, ifAbsent: false, ...request, topics };
           const committed = await withCapacityInTransaction(services, commit, () =>
             groups.commitTransactionalOffsets(commit, apiVersion, transaction),
           );

@@ -45,6 +45,17 @@ describe('an offset commit', () => {
     );
   });
 
+  it('with ifAbsent leaves an existing offset as it is', () => {
+    const shard = new OffsetsShard();
+    shard.commit('g/t/0');
+    const { records, reply } = commitOffsets(shard.context, request(['', ''], { ifAbsent: true }), PLAIN);
+    assert.deepEqual(reply, response(ErrorCode.NONE, ErrorCode.NONE));
+    assert.deepEqual(
+      records.map(({ key }) => key),
+      [keyOf('g/t/1')],
+    );
+  });
+
   it('with a retention time is stored in version 1, with an expiry time that cannot overflow', () => {
     const { context, clock } = new OffsetsShard();
     const stored = (retentionTimeMs: number) => {

@@ -15,6 +15,7 @@ import { renewSession } from '../classic/rebalance.ts';
 import type { CommitDecision, Group } from '../group.ts';
 import type { GroupContext, GroupResult } from '../group-type.ts';
 import { OFFSET_COMMIT, offsetRecord } from './committed-offsets.ts';
+import { isDeletedTopic } from './deleted-topics.ts';
 
 type CommitTopic = OffsetCommitRequest['topics'][number];
 type CommitPartition = CommitTopic['partitions'][number];
@@ -59,7 +60,9 @@ export function commitOffsets(
       }
       const errorCode = decision.checkPartition?.(topic.name, topic.topicId, partitionIndex) ?? ErrorCode.NONE;
       if (errorCode !== ErrorCode.NONE) return rejectCommit(request, errorFor(method, errorCode));
-      records.push(commitRecord(nowMs, request, topic, partition));
+      const existing = request.ifAbsent ? context.offsets.get(request.groupId, topic.name, partitionIndex) : undefined;
+      if (existing === undefined || isDeletedTopic(context, topic.name, existing.topicId))
+        records.push(commitRecord(nowMs, request, topic, partition));
       partitions.push({ partitionIndex, errorCode });
     }
     topics.push({ name: topic.name, topicId: topic.topicId, partitions });

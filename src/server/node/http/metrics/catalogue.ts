@@ -336,6 +336,11 @@ export const METRICS = {
     'Consumer lag in seconds: the age of the oldest record after the committed offset, or 0 if there is none. Aborted records are ignored. Omitted if the record cannot be read. Each scrape reads at most 2,000 partitions and 64 MiB per broker, starting with previously skipped partitions and then those with the highest lag.',
     GROUP_PARTITION,
   ),
+  pendingDeadLetters: gauge(
+    'sluice_consumergroup_pending_dead_letters',
+    'Dead letters of the group that have not been redriven or skipped, by partition of its dead-letter topic. An upper bound if other groups write to the same topic. A queue or share group is included after its first redrive.',
+    GROUP_PARTITION,
+  ),
 
   registryResponses: counter('sluice_schema_registry_responses_total', 'Schema registry responses, by HTTP status.', [
     'status',

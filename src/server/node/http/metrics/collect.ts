@@ -3,6 +3,7 @@
 import type { Clock } from '../../../../common/base/clock.ts';
 import { formatEndpoint } from '../../../../common/base/endpoint.ts';
 import { eventLoopLoad } from '../../../../common/base/scheduling/event-loop.ts';
+import { REDRIVE_SUFFIX } from '../../../../common/config-names/queues.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
 import { authenticatesRemoteClients } from '../../../config/listeners.ts';
 import {
@@ -295,7 +296,19 @@ export async function groupFamilies(groups: readonly GroupLag[], budget: TurnBud
     { metric: METRICS.lag, samples: known('records') },
     { metric: METRICS.lagSum, samples: sumsByTopic(groups, 'records') },
     { metric: METRICS.lagSeconds, samples: known('seconds') },
+    { metric: METRICS.pendingDeadLetters, samples: pendingDeadLetters(groups) },
   ];
+}
+
+function* pendingDeadLetters(groups: readonly GroupLag[]): Generator<Sample> {
+  for (const { groupId, partitions } of groups) {
+    if (!groupId.endsWith(REDRIVE_SUFFIX)) continue;
+    const owner = groupId.slice(0, -REDRIVE_SUFFIX.length);
+    for (const { topic, partition, deadLetters } of partitions) {
+      if (deadLetters !== undefined)
+        yield [labelText(METRICS.pendingDeadLetters.labels, [owner, topic, partition]), deadLetters];
+    }
+  }
 }
 
 /** A topic has no sum if the value of one partition is unknown. */

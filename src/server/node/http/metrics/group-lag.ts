@@ -1,8 +1,9 @@
-/** Consumer lag, in records and in seconds, for the groups that this broker coordinates. */
+/** Consumer lag, in records and in seconds, for the groups that this broker coordinates. A redrive group has pending dead letters instead. */
 
 import { withTimeout } from '../../../../common/base/scheduling/waiting.ts';
 import { type BrokerId, lagInRecords, type Offset, type TopicPartition } from '../../../../common/base/units.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
+import { countOutside, parseRanges } from '../../../../common/records/redrive-ranges.ts';
 import type { BrokerServices } from '../../../broker/services.ts';
 import { SCRAPE } from '../../../http/metrics/exposition.ts';
 import { type GroupPosition, UnreadRecords } from '../../../inspect/unread-records.ts';
@@ -20,6 +21,8 @@ export interface PartitionLag {
   readonly records: number | undefined;
   /** Undefined if it is not known yet how old the records are. */
   readonly seconds: number | undefined;
+  /** Only for a redrive group. It includes the records of other groups in the same topic. */
+  readonly deadLetters: number | undefined;
 }
 
 export type GroupLag = GroupWith<PartitionLag>;
@@ -44,10 +47,17 @@ interface Measured {
   records?: number | undefined;
   unread?: UnreadRecords;
   seconds?: number | undefined;
+  deadLetters?: number | undefined;
 }
 
 type Route = TopicPartition & { readonly topicId: Uuid; readonly broker: BrokerId };
-type Query = { readonly route: Route; readonly committed: Offset; readonly measured: Measured };
+
+interface Query {
+  readonly route: Route;
+  readonly committed: Offset;
+  readonly redriveMetadata: string | undefined;
+  readonly measured: Measured;
+}
 
 export class GroupLags {
   readonly #services: Services;
@@ -77,17 +87,17 @@ export class GroupLags {
     const byBroker = new Map<BrokerId, Query[]>();
     const progress = await this.#mapPartitions(
       groups.progress(),
-      ({ topic, partition, offset: committed }, groupId) => {
+      ({ topic, partition, offset: committed, redriveMetadata }, groupId) => {
         const known = quorum.image().topics.byName.get(topic);
-        const key = `${known?.id} ${partition} ${groupId}`;
+        const key = `${known?.id} ${partition} ${redriveMetadata === undefined} ${groupId}`;
         const measured = this.#measured.get(key) ?? {};
         measuredNow.set(key, measured);
         const broker = known?.partitions[partition]?.leader ?? NO_LEADER;
-        if (known === undefined || broker === NO_LEADER) measured.records = undefined;
+        if (known === undefined || broker === NO_LEADER) measured.records = measured.deadLetters = undefined;
         else
           byBroker
             .getOrInsert(broker, [])
-            .push({ route: { topic, partition, topicId: known.id, broker }, committed, measured });
+            .push({ route: { topic, partition, topicId: known.id, broker }, committed, redriveMetadata, measured });
         return { topic, partition, committed, measured };
       },
     );
@@ -98,12 +108,19 @@ export class GroupLags {
     });
     await withTimeout(clock, MAX_LOOKUP_WAIT_MS, Promise.all(lookups));
     return this.#mapPartitions(progress, ({ topic, partition, committed, measured }) => {
-      const { position, records, unread } = measured;
+      const { position, records, unread, deadLetters } = measured;
       // A record keeps aging while its broker is down.
       const current = position?.committed === committed ? unread?.secondsOf(position) : undefined;
       const seconds = records === 0 ? 0 : (current ?? measured.seconds);
       // Without the end offset, only the age of a known unread record is reliable.
-      return { topic, partition, committed, records, seconds: records === undefined ? current || undefined : seconds };
+      return {
+        topic,
+        partition,
+        committed,
+        records,
+        deadLetters,
+        seconds: records === undefined ? current || undefined : seconds,
+      };
     });
   }
 
@@ -129,7 +146,13 @@ export class GroupLags {
       const bounds = await this.#boundsOf(route).catch(() => undefined);
       const { topic, topicId, partition } = route;
       if (ofPartition.length > MAX_GROUPS_AT_ONCE && budget.isSpent()) await budget.next(SCRAPE);
-      for (const { committed, measured } of ofPartition) {
+      for (const { committed, redriveMetadata, measured } of ofPartition) {
+        if (redriveMetadata !== undefined) {
+          measured.deadLetters =
+            bounds &&
+            countOutside(parseRanges(redriveMetadata, bounds.end), Math.max(committed, bounds.start), bounds.end);
+          continue;
+        }
         // Use the offset committed before the lookup. With a later one, a slow lookup would make every lag 0.
         measured.records = bounds && lagInRecords(committed, bounds.end);
         if (bounds !== undefined)

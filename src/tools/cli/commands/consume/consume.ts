@@ -1,8 +1,9 @@
 /** `sluice consume` */
 import { type Command, Option } from 'commander';
-import { addClientOptions, registryOption } from '../../connection/connection-options.ts';
+import { addClientOptions } from '../../connection/connection-options.ts';
 import { collect } from '../../input/arguments.ts';
 import { lazy } from '../lazy-action.ts';
+import { addSchemaOptions } from './schema-options.ts';
 
 const HELP = `
 Offsets:
@@ -48,7 +49,7 @@ Examples:
   sluice consume 'eu-.*' --regex --group billing --max 100`;
 
 export function addConsumeCommand(program: Command): void {
-  addClientOptions(
+  const command = addClientOptions(
     program
       .command('consume')
       .argument('<topics...>')
@@ -107,23 +108,8 @@ export function addConsumeCommand(program: Command): void {
         .choices(['read_uncommitted', 'read_committed'])
         .default('read_committed'),
     )
-    .option('--rack <rack>', 'read from replicas in this rack, if the brokers have a rack-aware replica selector')
-    .optionsGroup('Schemas:')
-    .option('--decode', 'decode schema-encoded records to JSON (default: only when printing to a terminal)')
-    .option('--no-decode', 'print raw bytes without decoding')
-    .addOption(registryOption())
-    .option(
-      '--schema-file <file>',
-      'decode values with this schema file; repeat the option to add referenced files',
-      collect,
-      [],
-    )
-    .option('--key-schema-file <file>', 'like --schema-file, but for record keys', collect, [])
-    .option(
-      '--message <name>',
-      'with --schema-file, the Protobuf message type for values that do not specify one (default: the first in the schema)',
-    )
-    .option('--key-message <name>', 'like --message, but for record keys')
+    .option('--rack <rack>', 'read from replicas in this rack, if the brokers have a rack-aware replica selector');
+  addSchemaOptions(command, 'only when printing to a terminal')
     .optionsGroup('Consumer group:')
     .option(
       '-g, --group <group>',

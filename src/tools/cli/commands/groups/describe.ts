@@ -8,12 +8,14 @@ import { systemClock } from '../../../../common/base/clock.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { sleep } from '../../../../common/base/scheduling/waiting.ts';
 import { parseDuration } from '../../../../common/base/text/parse-units.ts';
+import { reportPendingDeadLetters } from '../../../inspect/checks/dead-letter-checks.ts';
 import type { Findings } from '../../../inspect/checks/findings.ts';
 import { reportStandstills } from '../../../inspect/checks/group-checks.ts';
 import { incidentsOf } from '../../../inspect/checks/incidents.ts';
 import { reportDeletedOffsets } from '../../../inspect/checks/retention-checks.ts';
 import type { StuckPartition } from '../../../inspect/lag/stuck-groups.ts';
 import { redriveWarnings } from '../../../inspect/plans/groups.ts';
+import { type PendingDeadLetters, readPendingDeadLetters } from '../../../inspect/views/dead-letters.ts';
 import { readGroup, readGroupProgress } from '../../../inspect/views/group.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -89,6 +91,7 @@ function watchIntervalMs(watch: string | true): number {
 async function printGroups(cluster: Cluster, names: readonly string[], options: DescribeGroupsOptions): Promise<void> {
   const ids = options.all ? reportMissing(await listAvailableGroups(cluster)).map(({ id }) => id) : names;
   const rows: Row[] = [];
+  const deadLetters = new Map<unknown, PendingDeadLetters[]>();
   const findings = createFindings(options);
   const columns = options.members ? MEMBER_COLUMNS : options.state ? STATE_COLUMNS : OFFSET_COLUMNS;
   const describe = async (id: string): Promise<Row[]> => {
@@ -100,14 +103,22 @@ async function printGroups(cluster: Cluster, names: readonly string[], options: 
       printMessage(`group ${id} is not a consumer group (${group.protocolType}), so its members have no partitions`);
     }
     if (!options.json) for (const warning of redriveWarnings(group)) printWarning(warning);
-    return groupRows(cluster, group, options, findings);
+    const [own, pending] = await Promise.all([
+      groupRows(cluster, group, options, findings),
+      columns === OFFSET_COLUMNS ? readPendingDeadLetters(cluster, group) : [],
+    ]);
+    reportPendingDeadLetters(id, pending, findings);
+    if (pending.length > 0) deadLetters.set(id, pending);
+    return own;
   };
   const errors: SluiceError[] = [];
   for (const each of await forGroups(ids, errors, describe)) rows.push(...each);
   for (const error of errors) reportError(error);
-  if (options.json && options.watch !== undefined) printJsonLine({ time: systemClock.wallMs(), groups: rows });
-  else if (options.json) printJson(rows);
-  else if (rows.length > 0) {
+  if (options.json) {
+    const groups = rows.map((row) => ({ ...row, deadLetters: deadLetters.get(row['group']) }));
+    if (options.watch === undefined) printJson(groups);
+    else printJsonLine({ time: systemClock.wallMs(), groups });
+  } else if (rows.length > 0) {
     const marks = MARK_COLUMNS.filter((column) => rows.some((row) => column in row));
     printLine(formatTable(rows, [...columns, ...marks]).trimEnd());
   }

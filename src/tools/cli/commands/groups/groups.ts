@@ -28,7 +28,7 @@ export function addGroupsCommand(program: Command): void {
     .option('--type <type>', 'list only groups of this type: classic, consumer, ... (repeatable)', collect, [])
     .action(lazy(async () => (await import('./list.ts')).listGroups));
 
-  command('describe [groups...]', 'show the committed offsets, lag and members of groups')
+  command('describe [groups...]', 'show the committed offsets, lag, members and pending dead letters of groups')
     .addHelpText('after', LAG_HELP)
     .option('--all', 'describe all groups', false)
     .option('--members', 'show members and their assigned partitions instead of offsets', false)

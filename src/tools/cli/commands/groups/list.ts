@@ -7,6 +7,7 @@ import { recoverWith } from '../../../../common/base/errors.ts';
 import { lagInRecords } from '../../../../common/base/units.ts';
 import { allGroups } from '../../../inspect/cluster/all-groups.ts';
 import { allOffsets } from '../../../inspect/cluster/all-offsets.ts';
+import { redriveOwnerOf } from '../../../inspect/redrive-groups.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { choiceOf } from '../../input/arguments.ts';
@@ -57,8 +58,8 @@ export async function listGroups(names: readonly string[], options: ListGroupsOp
 }
 
 /**
- * Sums each group's lag over its committed offsets. Omits groups that have no offsets, or for which a log end offset is
- * unknown.
+ * Sums each group's lag over its committed offsets. Omits redrive groups, and groups that have no offsets or for which a log
+ * end offset is unknown.
  */
 async function readLags(cluster: Cluster): Promise<Map<string, number>> {
   const [groups, topics] = await Promise.all([allGroups(cluster), new Admin(cluster).listTopics()]);
@@ -69,8 +70,9 @@ async function readLags(cluster: Cluster): Promise<Map<string, number>> {
     'latest',
   );
   const sums = new Map<string, number>();
-  for (const { id, offsets, lacksOffsets } of groups) {
-    if (lacksOffsets) continue;
+  for (const group of groups) {
+    const { id, offsets, lacksOffsets } = group;
+    if (lacksOffsets || redriveOwnerOf(group) !== undefined) continue;
     // Committed offsets may remain after their topic was deleted.
     const existing = offsets.filter(({ topic, partition }) => partition < (ends.get(topic)?.length ?? 0));
     const lags = existing.flatMap(({ topic, partition, offset, lag }) => {

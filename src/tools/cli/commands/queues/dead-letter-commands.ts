@@ -2,16 +2,19 @@
 
 import type { Command } from 'commander';
 import { collect } from '../../input/arguments.ts';
+import { addSchemaOptions } from '../consume/schema-options.ts';
 import { lazy } from '../lazy-action.ts';
 import { addDestroyOptions } from '../safety-options.ts';
 
-const TOPIC_HELP = "dead-letter topic to read; required for a consumer group (default: the share group's topic)";
+const TOPIC_HELP =
+  "dead-letter topic to read (default: the share group's topic, or the one that the consumer group has registered)";
 
 export function withListOptions(command: Command): Command {
-  return command
+  command
     .option('--limit <count>', 'maximum number of dead letters to show, up to 1000', '20')
     .option('--all', 'include dead letters that a redrive has already resent or skipped', false)
     .option('--topic <topic>', TOPIC_HELP);
+  return addSchemaOptions(command, 'unless you pass --json');
 }
 
 export function asRedriveCommand(command: Command): void {
@@ -21,6 +24,11 @@ export function asRedriveCommand(command: Command): void {
       'redrive only the dead letter with this job ID or PARTITION:OFFSET, such as 0:17, even if it was already redriven (repeatable)',
       collect,
       [],
+    )
+    .option(
+      '--skip',
+      'send nothing, and mark dead letters as handled: those named with --id, or else all whose destination is refused',
+      false,
     )
     .option('--topic <topic>', TOPIC_HELP)
     .option(

@@ -10,7 +10,8 @@ import {
   type WantedDeadLetters,
 } from '../../../../client/queue/admin/dead-letters.ts';
 import { MAX_LISTED_DEAD_LETTERS } from '../../../../client/queue/admin/limits.ts';
-import { type DeadLetterPosition, redriveDeadLetters } from '../../../../client/queue/admin/redrive.ts';
+import { redriveDeadLetters } from '../../../../client/queue/admin/redrive.ts';
+import type { DeadLetterPosition } from '../../../../client/queue/admin/redrive-request.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import { formatCounted } from '../../../../common/base/text/quantities.ts';
@@ -28,8 +29,9 @@ import { invalidArgument, wholeNumber } from '../../input/arguments.ts';
 import { reportUnavailable } from '../../output/outcomes.ts';
 import { printJson, printLine, printMessage, printRows } from '../../output/output.ts';
 import { formatSpan } from './cells.ts';
+import { asJson, asText, type ContentOptions, readContents } from './dead-letter-contents.ts';
 
-interface DeadLettersOptions extends ClientOptions {
+interface DeadLettersOptions extends ContentOptions {
   readonly limit: string;
   readonly all: boolean;
   readonly topic?: string;
@@ -37,6 +39,7 @@ interface DeadLettersOptions extends ClientOptions {
 
 interface RedriveOptions extends ClientOptions, SafetyOptions {
   readonly id: readonly string[];
+  readonly skip: boolean;
   readonly from?: string;
   readonly to: readonly string[];
   readonly topic?: string;
@@ -66,26 +69,33 @@ async function printList(group: string, options: DeadLettersOptions, firstColumn
   const { all } = options;
   const list = await allowedDeadLetters(cluster, group, { limit, all, topic: options.topic });
   const { handledUnavailable } = list;
-  const deadLetters = list.letters.map((deadLetter) => ({
-    id: deadLetterIdOf(deadLetter),
-    ...deadLetter,
-    handledUnavailable,
-  }));
-  if (options.json) printJson(deadLetters);
-  else if (deadLetters.length > 0) {
-    const rows = deadLetters.map(
-      ({ id, jobId, source, timestamp, deliveryCount, reason, key, value, content, isHandled }) => ({
-        id,
+  const contents = await readContents(cluster, list, options);
+  if (options.json) {
+    printJson(
+      list.letters.map((letter) => ({
+        id: deadLetterIdOf(letter),
+        ...letter,
+        key: asJson(contents.get(letter)?.key, letter.key),
+        value: asJson(contents.get(letter)?.value, letter.value),
+        handledUnavailable,
+      })),
+    );
+  } else if (list.letters.length > 0) {
+    const rows = list.letters.map((letter) => {
+      const { jobId, source, timestamp, deliveryCount, reason, content, isHandled } = letter;
+      const value = asText(contents.get(letter)?.value, letter.value);
+      return {
+        id: deadLetterIdOf(letter),
         source: `${partitionName(source.topic, source.partition)}@${source.offset}`,
         job: jobId,
         failed: `${formatSpan(systemClock.wallMs() - timestamp)} ago`,
         attempts: deliveryCount,
         handled: handledUnavailable === undefined ? isHandled : null,
         reason: shorten(reason),
-        key: shorten(key),
+        key: shorten(asText(contents.get(letter)?.key, letter.key)),
         value: content === null || content === 'copied' ? shorten(value && readableJson(value)) : `(${content})`,
-      }),
-    );
+      };
+    });
     const columns = [...firstColumns, 'failed', 'attempts', ...(all ? ['handled'] : []), 'reason', 'key', 'value'];
     printRows(rows, { json: false, columns });
   } else if (!list.hasMore && list.unavailable.length === 0) {
@@ -121,7 +131,7 @@ export async function redrive(group: string, options: RedriveOptions): Promise<v
   const topic = options.topic ?? (await deadLetterTopicOf(cluster, group, undefined));
   const records =
     options.id.length === 0 ? undefined : await placesOf(cluster, options.from ?? group, topic, options.id);
-  const request = { group, topic, from: options.from, to: options.to, records };
+  const request = { group, topic, from: options.from, to: options.to, records, skip: options.skip };
   const makePlan = () => planRedrive(cluster, request);
   if (options.dryRun) return void (await approve(options, makePlan));
   // Like `queues retry`, this does not ask for confirmation when the user has named the jobs.
@@ -134,18 +144,20 @@ export async function redrive(group: string, options: RedriveOptions): Promise<v
       return plan;
     });
   }
-  const result = await redriveDeadLetters(cluster, request, previewedEnds(offsets));
+  const result = await redriveDeadLetters(cluster, request, { endOf: previewedEnds(offsets) });
   const { sent, skippedCount } = result;
   const skipped = result.skipped.map((each) => ({ id: deadLetterIdOf(each), ...each }));
   if (options.json) printJson({ queue: group, sent, skippedCount, skipped });
+  else if (options.skip) printLine(`Skipped ${formatCounted(skippedCount, 'dead letter')}.`);
   else {
     printLine(`Sent ${formatCounted(sent, 'dead letter')} again.`);
     if (skipped.length > 0) printRows(skipped, { json: false, columns: ['id', 'reason'] });
   }
   await printOtherQueues(cluster, group, { topic, options, known: result.otherQueues });
-  if (skippedCount === 0) return;
+  if (skippedCount === 0 || options.skip) return;
   throw new SluiceError('INVALID_RECORD', `${formatCounted(skippedCount, 'dead letter')} could not be sent`, {
-    remedy: 'Fix the cause, then redrive each one with --id. To list them, run sluice groups dead-letters --all.',
+    remedy:
+      'Fix the cause, then redrive each one with --id. To list them, run sluice groups dead-letters --all. Those with a refused destination stay pending, unless you give them up with --skip.',
   });
 }
 

@@ -28,6 +28,7 @@ import { planGroupDeletion, planRecordSkip, planReset } from '../../../inspect/p
 import type { Plan } from '../../../inspect/plans/plan.ts';
 import { withPreviewedOffsets } from '../../../inspect/plans/preview.ts';
 import { redriveOwnerOf } from '../../../inspect/redrive-groups.ts';
+import { readPendingDeadLetters } from '../../../inspect/views/dead-letters.ts';
 import { readGroup, readGroupProgress } from '../../../inspect/views/group.ts';
 import type {
   BlockedPartition,
@@ -112,12 +113,10 @@ const MAX_READ_TIMES = 100;
 async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDetails> {
   const group = await readGroup(cluster, params['id']!);
   const { id, type, state, coordinator, assignor, members, lastRebalance } = group;
-  const {
-    stuck,
-    failing = [],
-    stopped = [],
-    ...progress
-  } = await readGroupProgress(cluster, group, { maxTimes: MAX_READ_TIMES });
+  const [{ stuck, failing = [], stopped = [], ...progress }, deadLetters] = await Promise.all([
+    readGroupProgress(cluster, group, { maxTimes: MAX_READ_TIMES }),
+    readPendingDeadLetters(cluster, group),
+  ]);
   const waiting = [...progress.waiting, ...(members.length === 0 ? failing : [])];
   const redriveOf = redriveOwnerOf(group);
   const partitions = progress.partitions.map((each) =>
@@ -158,6 +157,7 @@ async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDeta
     lastRebalance,
     redriveOf,
     ...(findings.all.length > 0 && { problems: problemsOf(findings) }),
+    ...(deadLetters.length > 0 && { deadLetters }),
     ...(isBlocked && { mayCommitsFail: true }),
     ...(stuck.length > 0 && { isStuck: true, stuckList }),
     ...(blockedList.length > 0 && { blockedList }),

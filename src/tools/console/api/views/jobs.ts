@@ -230,7 +230,14 @@ async function readJob(request: ApiRequest): Promise<JobDetails> {
     binaryValue: value === undefined || isUtf8(value) ? null : value.toString('base64', 0, MAX_BINARY_BYTES),
     valueBytes: value?.length ?? null,
     failures,
-    letter: letter ? { partition: letter.partition, offset: String(letter.offset), isHandled: letter.isHandled } : null,
+    letter: letter
+      ? {
+          partition: letter.partition,
+          offset: String(letter.offset),
+          isHandled: letter.isHandled,
+          hasCopy: (letter.content ?? 'copied') === 'copied',
+        }
+      : null,
   };
 }
 

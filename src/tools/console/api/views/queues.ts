@@ -1,17 +1,21 @@
 /** Queues: list, details, dead letters. */
 
 import { listAvailableGroups } from '../../../../client/admin/groups.ts';
-import { fields, listOf, text, wholeNumber } from '../../../../client/base/arguments.ts';
+import { fields, flag, listOf, text, wholeNumber } from '../../../../client/base/arguments.ts';
+import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { type ListedDeadLetter, listDeadLetters } from '../../../../client/queue/admin/dead-letters.ts';
 import { describeQueue, describeQueues } from '../../../../client/queue/admin/queues.ts';
 import { redriveDeadLetters } from '../../../../client/queue/admin/redrive.ts';
+import { checkTopic } from '../../../../client/queue/queue-definition.ts';
+import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
 import type { RecordView } from '../../../../common/records/reader.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
 import { planRedrive, previewedEnds } from '../../../inspect/plans/redrive.ts';
+import { readGroup } from '../../../inspect/views/group.ts';
 import { queueSummary, queueWorkers } from '../../../inspect/views/queue.ts';
 import type { DeadLetters, QueueDetails, QueueList, RedriveRequest, RedriveResponse } from '../api-types.ts';
-import { previewIn } from '../plan-routes.ts';
+import { previewIn, rejectedOnError } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type BufferedRecord, type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
 
@@ -22,7 +26,7 @@ export const queueRoutes: readonly Route[] = [
   {
     method: 'POST',
     path: '/api/queues/:id/redrive',
-    plan: (request) => planRedrive(request.cluster, redriveOf(request)),
+    plan: (request) => planRedrive(request.cluster, ...redriveOf(request)).then(rejectedOnError),
     handle: redrive,
   },
 ];
@@ -38,14 +42,24 @@ async function listQueues({ cluster }: ApiRequest): Promise<QueueList> {
 
 async function readQueue({ params, cluster, signal }: ApiRequest): Promise<QueueDetails> {
   const queue = await describeQueue(cluster, params['id']!, { signal });
+  const topics = [...new Set(queue.partitions.map(({ topic }) => topic))];
   return {
     ...queueSummary(queue),
+    queueTopics: await queuesAmong(cluster, topics.length > 0 ? topics : [queue.id], signal),
     partitionList: queue.partitions.map(({ error, startOffset, ...rest }) => {
       return { ...rest, startOffset: startOffset?.toString() ?? null, unavailable: error?.message ?? null };
     }),
     workerList: queueWorkers(queue),
     failures: queue.failures.map((each) => ({ ...each, offset: String(each.offset) })),
   };
+}
+
+/** A topic that cannot be checked counts as a queue, whose pages then report the error. */
+async function queuesAmong(cluster: Cluster, topics: readonly string[], signal: AbortSignal): Promise<string[]> {
+  const checked = await Promise.all(
+    topics.map((topic) => checkTopic(cluster, topic, signal).catch(recoverWith({ whyNot: null }))),
+  );
+  return topics.filter((_, at) => checked[at]!.whyNot === null);
 }
 
 /** The same length limit as for undecoded keys and values in the list. */
@@ -74,8 +88,11 @@ async function readDeadLetters({ params, query, cluster, schemas, signal }: ApiR
       headers: ids,
     });
   };
-  const settings = { topic: query.get('topic') ?? undefined, all: query.get('all') === '1', signal };
-  const list = await listDeadLetters(cluster, params['id']!, settings, keep);
+  const [named, cursor] = [query.get('topic') ?? undefined, query.get('cursor') ?? undefined];
+  const [list, isGroupMissing] = await Promise.all([
+    listDeadLetters(cluster, params['id']!, { topic: named, all: query.get('all') === '1', cursor, signal }, keep),
+    named !== undefined && isMissing(cluster, params['id']!),
+  ]);
   const decoded = new Map<ListedDeadLetter, Decoded | null>();
   // A dead-letter record uses the schema of its source topic.
   for (const topic of new Set(list.letters.map(({ source }) => source.topic))) {
@@ -102,8 +119,17 @@ async function readDeadLetters({ params, query, cluster, schemas, signal }: ApiR
       };
     }),
     hasMore: list.hasMore,
+    cursor: list.cursor,
+    isGroupMissing,
     unavailablePartitions: list.unavailable.length,
   };
+}
+
+function isMissing(cluster: Cluster, group: string): Promise<boolean> {
+  return readGroup(cluster, group).then(
+    () => false,
+    (error: unknown) => error instanceof SluiceError && error.code === 'GROUP_ID_NOT_FOUND',
+  );
 }
 
 const POSITION = fields<NonNullable<RedriveRequest['records']>[number]>(
@@ -112,18 +138,20 @@ const POSITION = fields<NonNullable<RedriveRequest['records']>[number]>(
 );
 
 async function redrive(request: ApiRequest): Promise<RedriveResponse> {
-  const result = await redriveDeadLetters(
-    request.cluster,
-    redriveOf(request),
-    previewedEnds(previewIn(request)?.offsets),
-  );
+  const [wanted, guards] = redriveOf(request);
+  const endOf = previewedEnds(previewIn(request)?.offsets);
+  const result = await redriveDeadLetters(request.cluster, wanted, { ...guards, endOf });
   return { ...result, skipped: result.skipped.map((each) => ({ ...each, offset: String(each.offset) })) };
 }
 
 function redriveOf({ params, body, signal }: ApiRequest) {
-  const { topic, records: chosen } = checkedBody<RedriveRequest>(body, {}, { topic: text, records: listOf(POSITION) });
+  const {
+    topic,
+    records: chosen,
+    resend,
+  } = checkedBody<RedriveRequest>(body, {}, { topic: text, records: listOf(POSITION), resend: flag });
   if (chosen?.some(({ offset }) => !/^\d{1,15}$/.test(offset)))
     throw invalidRequest('offset must be a non-negative integer');
   const records = chosen?.map(({ partition, offset }) => ({ partition, offset: Number(offset) }));
-  return { group: params['id']!, topic, records, signal };
+  return [{ group: params['id']!, topic, records, signal }, { onlyPending: !resend }] as const;
 }

@@ -13,6 +13,7 @@ import { ConfigView } from '../config-view.tsx';
 import { ProblemMessages } from '../problems.tsx';
 import { GroupActions } from './actions.tsx';
 import { StateBadge } from './columns.tsx';
+import { PendingDeadLetters } from './dead-letters.tsx';
 import { Members } from './members.tsx';
 import { GroupPartitions } from './partitions.tsx';
 import { RedriveNote } from './redrive.tsx';
@@ -72,6 +73,7 @@ function GroupOverview({ group }: { group: GroupDetails }) {
     <>
       <UnavailablePartitions count={partitionList.filter(({ unavailable }) => unavailable !== undefined).length} />
       <ProblemMessages problems={group.problems} />
+      <PendingDeadLetters group={group} />
       <StuckPartitions group={group} />
       {lagReasons(group, Date.now()).map(({ tone, cause, advice, link }) => (
         <Message key={advice} tone={tone}>

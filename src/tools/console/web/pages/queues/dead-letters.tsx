@@ -1,15 +1,21 @@
 import { useState } from 'preact/hooks';
 import { readableJson } from '../../../../inspect/record-text/json-escapes.ts';
-import type { DecodedData, QueueDetails, RedriveRequest, RedriveResponse } from '../../../api/api-types.ts';
+import type {
+  DeadLetters,
+  DecodedData,
+  QueueDetails,
+  RedriveRequest,
+  RedriveResponse,
+} from '../../../api/api-types.ts';
 import { ApiError } from '../../browser/api.ts';
 import { type Change, sendChange } from '../../browser/plan.ts';
 import { reloadAll } from '../../browser/resource.ts';
 import { allowsChanges, commands } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { ChangeDialog } from '../../components/dialog.tsx';
-import { Name, Tag } from '../../components/text.tsx';
+import { Link, Name, Tag } from '../../components/text.tsx';
 import { formatCount, plural, UNKNOWN } from '../../model/format.ts';
-import { buildUrl } from '../../model/url.ts';
+import { buildUrl, recordUrl } from '../../model/url.ts';
 
 /** Each refresh reads records. */
 export const DEAD_LETTERS_REFRESH_MS = 12_000;
@@ -34,12 +40,12 @@ export function RedriveDialog({ id, body, onClose }: { id: string; body: Redrive
     if (skippedCount === 0) return sent;
     await reloadAll();
     const { partition, offset, reason } = skipped[0]!;
-    const message = `${formatCount(sent)} sent, ${formatCount(skippedCount)} skipped. ${partition}:${offset}: ${reason}.`;
+    const message = `${formatCount(sent)} sent, ${formatCount(skippedCount)} not sent. ${partition}:${offset}: ${reason}.`;
     throw new ApiError(
       400,
       'SKIPPED',
       message,
-      `Skipped records remain in the dead-letter topic. Select "Include handled ${isQueue ? 'jobs' : 'records'}" to see them.`,
+      `They remain in the dead-letter topic. Those with a refused destination stay pending until you run "sluice groups redrive --skip". Select "Include handled ${isQueue ? 'jobs' : 'records'}" to see the others.`,
     );
   };
   return (
@@ -52,6 +58,18 @@ export function RedriveDialog({ id, body, onClose }: { id: string; body: Redrive
       done={(sent) => `Sent ${plural(sent, 'dead letter')} again.`}
       onClose={onClose}
     />
+  );
+}
+
+/** A dead letter without a copy links to its original. */
+export function shownCopy(letter: DeadLetters['letters'][number]) {
+  if ((letter.content ?? 'copied') === 'copied') return shownValue(letter);
+  const [partition, offset] = letter.deadAt.split('-');
+  return (
+    <>
+      <Link href={recordUrl(letter.jobTopic, Number(partition), offset!)}>Show the original</Link>{' '}
+      <span class="quiet">Value not copied: {letter.content}</span>
+    </>
   );
 }
 

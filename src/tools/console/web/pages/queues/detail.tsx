@@ -4,7 +4,7 @@ import { location, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { Select } from '../../components/controls.tsx';
 import { HistoryChart, HistoryCharts } from '../../components/history-chart.tsx';
-import { Message } from '../../components/messages.tsx';
+import { Empty, Message } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
 import { type Metric, Metrics, Page, Section } from '../../components/page.tsx';
 import { partitionKey } from '../../components/partition-columns.tsx';
@@ -13,14 +13,15 @@ import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Badge, Link, Name } from '../../components/text.tsx';
 import { formatCount, formatExactDuration, formatShort, formatZonedTime } from '../../model/format.ts';
 import { jobUrl, positionOf } from '../../model/jobs.ts';
-import { buildUrl, type Query } from '../../model/url.ts';
+import { buildUrl, type Query, recordUrl } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
 import { ConfigView } from '../config-view.tsx';
+import { DeadLetterList } from '../topics/dead-letters.tsx';
 import { CountLink, countColumns, formatOldest, hasOnlyLag } from './columns.tsx';
 import { RedriveAll } from './dead-letters.tsx';
 import { Jobs } from './jobs.tsx';
 import { Schedules } from './schedules.tsx';
-import { QueueSettings, targetOf, topicsOf } from './settings.tsx';
+import { isPlain, QueueSettings, targetOf } from './settings.tsx';
 
 type Failure = QueueDetails['failures'][number];
 type Partition = QueueDetails['partitionList'][number];
@@ -33,17 +34,25 @@ const TABS: readonly Tab<QueueDetails>[] = [
   ['config', 'Configuration', (queue) => <ConfigView type="group" name={queue.id} />],
 ];
 
+const PLAIN_TABS: readonly Tab<QueueDetails>[] = [
+  ['', 'Dead letters', (queue) => <PlainDeadLetters queue={queue} />],
+  ['overview', 'Overview', (queue) => <QueueOverview queue={queue} />],
+  ['config', 'Configuration', (queue) => <ConfigView type="group" name={queue.id} />],
+];
+
 export function QueuePage({ params }: { params: Query }) {
   const { id = '', tab = '' } = params;
   const queue = useResource<QueueDetails>(buildUrl(['api', 'queues', id]));
+  const isQueue = queue.data === undefined || !isPlain(queue.data);
   return (
     <Page
       title={id}
       parent={{ title: 'Queues', href: '/queues' }}
       actions={
-        queue.data && (
+        queue.data &&
+        isQueue && (
           <>
-            {!hasOnlyLag(queue.data) && <QueueSettings queue={queue.data} />}
+            <QueueSettings queue={queue.data} />
             <RedriveAll queue={queue.data} />
           </>
         )
@@ -51,8 +60,8 @@ export function QueuePage({ params }: { params: Query }) {
     >
       <Tabs
         label="Queue"
-        tabs={TABS}
-        current={tab === 'dead-letters' ? 'jobs' : tab}
+        tabs={isQueue ? TABS : PLAIN_TABS}
+        current={isQueue ? (tab === 'dead-letters' ? 'jobs' : tab) : plainTabOf(tab)}
         path={['queues', id]}
         resource={queue}
       />
@@ -60,8 +69,42 @@ export function QueuePage({ params }: { params: Query }) {
   );
 }
 
+/** Links from the list of queues lead to the jobs in a state. */
+function plainTabOf(tab: string): string {
+  if (tab !== 'jobs' && tab !== 'dead-letters') return tab;
+  return (location.value.query['state'] ?? 'dead') === 'dead' ? '' : 'overview';
+}
+
+function PlainDeadLetters({ queue }: { queue: QueueDetails }) {
+  const { id, deadLetterTopic, notes } = queue;
+  return (
+    <>
+      <QueueProblems queue={queue} />
+      {deadLetterTopic === null ? (
+        <Empty title="No dead letters to show">
+          <p class="quiet">{visibleText(notes.join(' '))}</p>
+        </Empty>
+      ) : (
+        <DeadLetterList group={id} topic={deadLetterTopic} />
+      )}
+    </>
+  );
+}
+
+function QueueProblems({ queue }: { queue: QueueDetails }) {
+  return (
+    <>
+      {queue.problems.map((problem) => (
+        <Message key={problem} tone="bad">
+          <p>{visibleText(problem)}</p>
+        </Message>
+      ))}
+    </>
+  );
+}
+
 function OfTopic({ queue, children }: { queue: QueueDetails; children: (target: QueueTarget) => ComponentChildren }) {
-  const topics = topicsOf(queue);
+  const topics = queue.queueTopics;
   const target = targetOf(queue, location.value.query['topic']);
   return (
     <>
@@ -78,14 +121,20 @@ function OfTopic({ queue, children }: { queue: QueueDetails; children: (target: 
   );
 }
 
-const failureColumns = (group: string): Column<Failure>[] => [
+const failureColumns = ({ id: group, queueTopics }: QueueDetails): Column<Failure>[] => [
   { id: 'time', title: 'Failed', width: '8rem', from: 'tablet', render: ({ timestamp }) => <Age time={timestamp} /> },
   {
     id: 'job',
     title: 'Job',
     width: '30%',
     render: ({ topic, jobId, ...place }) => (
-      <Link href={jobUrl({ group, topic }, jobId, positionOf(place))}>
+      <Link
+        href={
+          queueTopics.includes(topic)
+            ? jobUrl({ group, topic }, jobId, positionOf(place))
+            : recordUrl(topic, place.partition, place.offset)
+        }
+      >
         <Name>{jobId}</Name>
       </Link>
     ),
@@ -129,11 +178,7 @@ function QueueOverview({ queue }: { queue: QueueDetails }) {
   return (
     <>
       <UnavailablePartitions count={queue.unavailablePartitions} />
-      {queue.problems.map((problem) => (
-        <Message key={problem} tone="bad">
-          <p>{visibleText(problem)}</p>
-        </Message>
-      ))}
+      <QueueProblems queue={queue} />
       {queue.isPaused && (
         <Message tone="warning">
           <p>The queue is paused. No jobs are delivered to its workers.</p>
@@ -158,7 +203,7 @@ function QueueOverview({ queue }: { queue: QueueDetails }) {
           <Table
             label="Latest failures"
             rows={failures}
-            columns={failureColumns(id)}
+            columns={failureColumns(queue)}
             rowKey={({ topic, partition, offset, attempt }) => `${topic} ${partition} ${offset} ${attempt}`}
           />
         </Section>
@@ -186,7 +231,12 @@ function QueueOverview({ queue }: { queue: QueueDetails }) {
 
 function metricsOf(queue: QueueDetails): Metric[] {
   const { blocked, dead, unwritten, failedAttempts, nextDueTimestamp } = queue;
-  const link = (state: string, count: number | null) => <CountLink queue={queue.id} state={state} count={count} />;
+  const link = (state: string, count: number | null) =>
+    isPlain(queue) && state !== 'dead' ? (
+      formatCount(count)
+    ) : (
+      <CountLink queue={queue.id} state={state} count={count} />
+    );
   const deadLetters: Metric = {
     label: 'Dead',
     value: link('dead', dead),

@@ -44,7 +44,7 @@ function Actions({ target, job: { id, state, letter, partition, offset } }: { ta
   return (
     <>
       {allowsChanges() && <Button onClick={() => setOpen(true)}>Send again anyway</Button>}
-      {isOpen && <RedriveDialog id={target.group} body={{ records }} onClose={() => setOpen(false)} />}
+      {isOpen && <RedriveDialog id={target.group} body={{ records, resend: true }} onClose={() => setOpen(false)} />}
     </>
   );
 }
@@ -59,7 +59,9 @@ function Job({ job, target, queue }: JobProps) {
   const { state, result, progress, failures } = job;
   const note = noteOf(job, queue);
   const record =
-    job.letter && queue?.deadLetterTopic ? { topic: queue.deadLetterTopic, ...job.letter } : { ...target, ...job };
+    job.letter?.hasCopy && queue?.deadLetterTopic
+      ? { topic: queue.deadLetterTopic, ...job.letter }
+      : { ...target, ...job };
   return (
     <>
       {note !== undefined && (

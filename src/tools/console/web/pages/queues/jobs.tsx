@@ -6,7 +6,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { DeadLetters, JobList, JobStateCounts, QueueDetails, QueueTarget } from '../../../api/api-types.ts';
-import { location, navigate, setQuery } from '../../browser/location.ts';
+import { location, navigate } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { allowsChanges } from '../../browser/session.ts';
 import { Button, Check, SearchInput } from '../../components/controls.tsx';
@@ -22,10 +22,10 @@ import { JOB_STATES, jobsUrl, jobUrl, positionOf } from '../../model/jobs.ts';
 import { buildUrl } from '../../model/url.ts';
 import { visibleLine } from '../../model/visible-text.ts';
 import { AddJobDialog } from './add-job.tsx';
-import { hasOnlyLag } from './columns.tsx';
-import { DEAD_LETTERS_REFRESH_MS, shownValue } from './dead-letters.tsx';
+import { DEAD_LETTERS_REFRESH_MS, shownCopy, shownValue } from './dead-letters.tsx';
 import { JobActions } from './job-actions.tsx';
-import { queueUrl, topicsOf } from './settings.tsx';
+import { Pages } from './pages.tsx';
+import { queueUrl } from './settings.tsx';
 
 interface JobsProps {
   readonly queue: QueueDetails;
@@ -52,13 +52,10 @@ const MANY_JOBS_REFRESH_MS = 30_000;
 
 export function Jobs({ queue, target }: JobsProps) {
   const { path, query } = location.value;
-  const state = query['state'] ?? (path[2] === 'dead-letters' || hasOnlyLag(queue) ? 'dead' : 'waiting');
+  const state = query['state'] ?? (path[2] === 'dead-letters' ? 'dead' : 'waiting');
   const hasDeadLetters = queue.dead !== null;
   const refreshMs = (queue.unfinished ?? 0) + (queue.delayed ?? 0) < MANY_JOBS ? undefined : MANY_JOBS_REFRESH_MS;
-  const { data: known, readAt } = useResource<JobStateCounts>(
-    hasOnlyLag(queue) ? undefined : queueUrl(target, ['counts']),
-    refreshMs,
-  );
+  const { data: known, readAt } = useResource<JobStateCounts>(queueUrl(target, ['counts']), refreshMs);
   useShownData(readAt);
   const [isAdding, setAdding] = useState(false);
   return (
@@ -117,12 +114,7 @@ function KnownJobs({ target, state, refreshMs }: { target: QueueTarget; state: s
       {({ jobs, cursor: next }) => (
         <>
           <JobTable target={target} state={state} rows={jobs.map(rowOf)} />
-          {(cursor || next !== null) && (
-            <Toolbar>
-              {cursor && <Button onClick={() => setQuery({ cursor: undefined })}>First page</Button>}
-              {next !== null && <Button onClick={() => setQuery({ cursor: next })}>Next page</Button>}
-            </Toolbar>
-          )}
+          <Pages next={next ?? undefined} />
         </>
       )}
     </Loaded>
@@ -130,9 +122,9 @@ function KnownJobs({ target, state, refreshMs }: { target: QueueTarget; state: s
 }
 
 function DeadJobs({ queue, target }: JobsProps) {
-  const url = buildUrl(['api', 'queues', queue.id, 'dead-letters'], { all: location.value.query['all'] });
+  const { all, cursor } = location.value.query;
+  const url = buildUrl(['api', 'queues', queue.id, 'dead-letters'], { all, cursor });
   const list = useResource<DeadLetters>(url, DEAD_LETTERS_REFRESH_MS);
-  const otherTopics = topicsOf(queue).filter((topic) => topic !== target.topic);
   const rowOf = (deadLetter: DeadLetters['letters'][number]): Row => ({
     key: `${deadLetter.partition}:${deadLetter.offset}`,
     id: deadLetter.jobId,
@@ -141,30 +133,21 @@ function DeadJobs({ queue, target }: JobsProps) {
     attempts: deadLetter.deliveryCount,
     time: deadLetter.timestamp,
     detail: deadLetter.reason,
-    value:
-      (deadLetter.content ?? 'copied') === 'copied' ? (
-        shownValue(deadLetter)
-      ) : (
-        <span class="quiet">Value not copied: {deadLetter.content}</span>
-      ),
+    value: shownCopy(deadLetter),
     isHandled: deadLetter.isHandled,
     position: deadLetter.deadAt,
   });
   return (
     <Loaded resource={list}>
-      {({ topic, letters, hasMore, unavailablePartitions }) => (
+      {({ topic, letters, cursor: next, unavailablePartitions }) => (
         <>
           <UnavailablePartitions count={unavailablePartitions} />
-          <JobTable
-            target={target}
-            state="dead"
-            rows={letters.filter(({ jobTopic }) => !otherTopics.includes(jobTopic)).map(rowOf)}
-          >
+          <JobTable target={target} state="dead" rows={letters.map(rowOf)}>
             <QueryCheck label="Include handled jobs" parameter="all" />
           </JobTable>
-          {hasMore && (
+          <Pages next={next} />
+          {next !== undefined && (
             <p class="quiet">
-              Showing only the newest.{' '}
               <Link href={buildUrl(['topics', topic, 'records'])}>Search the dead letters</Link>
             </p>
           )}
@@ -227,7 +210,7 @@ function JobTable({ target, state, rows, children }: JobTableProps) {
       <Table
         label="Jobs"
         rows={rows}
-        columns={[...(hasActions ? [selectColumn] : []), ...columnsOf(target.group, state, rows)]}
+        columns={[...(hasActions ? [selectColumn] : []), ...columnsOf(target, state, rows)]}
         rowKey={({ key }) => key}
         empty={
           <Empty
@@ -239,7 +222,7 @@ function JobTable({ target, state, rows, children }: JobTableProps) {
   );
 }
 
-function columnsOf(group: string, state: string, rows: readonly Row[]): Column<Row>[] {
+function columnsOf({ group, topic: selected }: QueueTarget, state: string, rows: readonly Row[]): Column<Row>[] {
   const isDue = state === 'delayed' || state === 'retrying';
   const hasDetail = rows.some(({ detail, isHandled }) => detail !== null || isHandled);
   const columns: (Column<Row> | false)[] = [
@@ -251,6 +234,13 @@ function columnsOf(group: string, state: string, rows: readonly Row[]): Column<R
           <Name>{id}</Name>
         </Link>
       ),
+    },
+    // The dead letters of all the group's topics are in one list, as they are in one count.
+    rows.some(({ topic }) => topic !== selected) && {
+      id: 'topic',
+      title: 'Topic',
+      width: '9rem',
+      render: ({ topic }) => <Name>{topic}</Name>,
     },
     rows.some(({ name }) => name !== null) && {
       id: 'name',

@@ -12,13 +12,14 @@ export interface QueueDialogProps {
   readonly onClose: () => void;
 }
 
-export function topicsOf({ partitionList }: QueueDetails): string[] {
-  return [...new Set(partitionList.map(({ topic }) => topic))];
+/** Only a queue's leaders track jobs, so a plain share group has no job lists and no queue actions. */
+export function isPlain({ queueTopics }: QueueDetails): boolean {
+  return queueTopics.length === 0;
 }
 
 /** A queue's group usually reads a single topic with the same name. */
 export function targetOf(queue: QueueDetails, wanted = queue.id): QueueTarget {
-  const topics = topicsOf(queue);
+  const topics = queue.queueTopics;
   return { group: queue.id, topic: topics.includes(wanted) ? wanted : (topics[0] ?? queue.id) };
 }
 

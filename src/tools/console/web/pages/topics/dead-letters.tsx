@@ -1,4 +1,4 @@
-/** Lists and redrives the dead letters that a consumer group has written to a topic. */
+/** Lists and redrives the dead letters that a consumer group or a plain share group has in a topic. */
 
 import { useState } from 'preact/hooks';
 import type { DeadLetters, RedriveRequest } from '../../../api/api-types.ts';
@@ -8,48 +8,63 @@ import { allowsChanges } from '../../browser/session.ts';
 import { useSettled } from '../../browser/settled.ts';
 import { Button, TextField } from '../../components/controls.tsx';
 import { QueryCheck } from '../../components/filter-bar.tsx';
-import { Empty, Loaded } from '../../components/messages.tsx';
+import { Empty, Loaded, Message } from '../../components/messages.tsx';
 import { UnavailablePartitions } from '../../components/outage.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Link, Name, NameLink, Tag } from '../../components/text.tsx';
 import { UNKNOWN } from '../../model/format.ts';
-import { buildUrl } from '../../model/url.ts';
-import { DEAD_LETTERS_REFRESH_MS, RedriveDialog, shownValue } from '../queues/dead-letters.tsx';
+import { buildUrl, recordUrl } from '../../model/url.ts';
+import { DEAD_LETTERS_REFRESH_MS, RedriveDialog, shownCopy } from '../queues/dead-letters.tsx';
+import { Pages } from '../queues/pages.tsx';
 
 type DeadLetter = DeadLetters['letters'][number];
 
 export function TopicDeadLetters({ topic }: { topic: string }) {
-  const { group: typed = '', all } = location.value.query;
+  const { group: typed = '' } = location.value.query;
   const group = useSettled(typed);
-  const url = group === '' ? undefined : buildUrl(['api', 'queues', group, 'dead-letters'], { topic, all });
-  const list = useResource<DeadLetters>(url, DEAD_LETTERS_REFRESH_MS);
   return (
     <>
       <TextField
         label="Consumer group"
         value={typed}
         hint="Dead letters that name no group belong to the one that you enter."
-        onInput={(text) => setQuery({ group: text || undefined })}
+        onInput={(text) => setQuery({ group: text || undefined, cursor: undefined })}
       />
-      {group !== '' && <Loaded resource={list}>{(found) => <List group={group} list={found} />}</Loaded>}
+      {group !== '' && <DeadLetterList group={group} topic={topic} />}
     </>
   );
 }
 
+export function DeadLetterList({ group, topic }: { group: string; topic: string }) {
+  const { all, cursor } = location.value.query;
+  const url = buildUrl(['api', 'queues', group, 'dead-letters'], { topic, all, cursor });
+  const list = useResource<DeadLetters>(url, DEAD_LETTERS_REFRESH_MS);
+  return <Loaded resource={list}>{(found) => <List group={group} list={found} />}</Loaded>;
+}
+
 function List({ group, list }: { group: string; list: DeadLetters }) {
-  const { topic, letters, hasMore, unavailablePartitions } = list;
+  const { topic, letters, hasMore, isGroupMissing, unavailablePartitions } = list;
   const [request, setRequest] = useState<RedriveRequest>();
   const redriveColumn: Column<DeadLetter> = {
     id: 'redrive',
     title: '',
-    width: '7rem',
-    render: ({ partition, offset }) => (
-      <Button onClick={() => setRequest({ topic, records: [{ partition, offset }] })}>Redrive</Button>
+    width: letters.some(({ isHandled }) => isHandled) ? '11rem' : '7rem',
+    render: ({ partition, offset, isHandled }) => (
+      <Button onClick={() => setRequest({ topic, records: [{ partition, offset }], resend: isHandled })}>
+        {isHandled ? 'Send again anyway' : 'Redrive'}
+      </Button>
     ),
   };
   return (
     <>
       <UnavailablePartitions count={unavailablePartitions} />
+      {isGroupMissing && (
+        <Message tone="warning">
+          <p>
+            The group <Name>{group}</Name> does not exist.
+          </p>
+        </Message>
+      )}
       <div class="toolbar">
         {allowsChanges() && (hasMore || letters.some(({ isHandled }) => !isHandled)) && (
           <Button onClick={() => setRequest({ topic })}>Redrive all</Button>
@@ -63,9 +78,13 @@ function List({ group, list }: { group: string; list: DeadLetters }) {
         rows={letters}
         columns={[...columnsOf(topic), ...(allowsChanges() ? [redriveColumn] : [])]}
         rowKey={idOf}
-        empty={<Empty title={hasMore ? 'The newest records are not dead letters of this group' : 'No dead letters'} />}
+        empty={
+          <Empty
+            title={hasMore || location.value.query['cursor'] ? 'No dead letters on this page' : 'No dead letters'}
+          />
+        }
       />
-      {hasMore && <p class="quiet">Showing only the newest.</p>}
+      <Pages next={list.cursor} />
       {request && <RedriveDialog id={group} body={request} onClose={() => setRequest(undefined)} />}
     </>
   );
@@ -76,9 +95,9 @@ function idOf({ partition, offset }: DeadLetter): string {
 }
 
 function columnsOf(topic: string): Column<DeadLetter>[] {
-  const recordUrl = (letter: DeadLetter) => buildUrl(['topics', topic, 'records'], { record: idOf(letter) });
+  const urlOf = ({ partition, offset }: DeadLetter) => recordUrl(topic, partition, offset);
   return [
-    { id: 'id', title: 'Id', width: '6rem', render: (letter) => <Link href={recordUrl(letter)}>{idOf(letter)}</Link> },
+    { id: 'id', title: 'Id', width: '6rem', render: (letter) => <Link href={urlOf(letter)}>{idOf(letter)}</Link> },
     {
       id: 'topic',
       title: 'From',
@@ -95,6 +114,6 @@ function columnsOf(topic: string): Column<DeadLetter>[] {
         </>
       ),
     },
-    { id: 'value', title: 'Value', from: 'tablet', render: shownValue },
+    { id: 'value', title: 'Value', from: 'tablet', render: shownCopy },
   ];
 }

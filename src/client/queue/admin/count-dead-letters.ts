@@ -1,0 +1,68 @@
+/**
+ * Counts a group's pending dead letters. Offsets give only an upper bound, because other groups may write to the same topic, so
+ * the records are read. A client that keeps polling reads each record once, until the group's progress changes.
+ */
+import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
+import { SluiceError } from '../../../common/base/errors.ts';
+import type { Offset } from '../../../common/base/units.ts';
+import { incompleteResult } from '../../admin/availability.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
+import { readRange } from './dead-letter-log.ts';
+import { extentsOf } from './dead-letters.ts';
+import { readDeadLetter } from './found-dead-letter.ts';
+
+export interface DeadLetterCount {
+  readonly topic: string;
+  readonly pending: number;
+  /** False if `pending` is an upper bound, because the user may not read the topic or one call could not read enough of it. */
+  readonly isExact: boolean;
+}
+
+/** The group's pending dead letters before the offset `next`. */
+interface Counted {
+  readonly next: Offset;
+  readonly count: number;
+}
+
+const MAX_READ_BYTES = 16 * 2 ** 20;
+/** Stands for the headers, so that small records reach the limit too. */
+const RECORD_OVERHEAD_BYTES = 500;
+const MAX_READ_MS = 10_000;
+const MAX_REMEMBERED_PARTITIONS = 2000;
+
+const countedByCluster = new WeakMap<Cluster, BoundedMap<string, Counted>>();
+
+/** Rejects if a partition is unavailable. */
+export async function countDeadLetters(cluster: Cluster, group: string, topic: string): Promise<DeadLetterCount> {
+  const { topicId, results, unavailable } = await extentsOf(cluster, group, topic);
+  if (unavailable.length > 0) throw incompleteResult(unavailable);
+  const remembered = countedByCluster.getOrInsertComputed(cluster, () => new BoundedMap(MAX_REMEMBERED_PARTITIONS));
+  const stop = new AbortController();
+  const timer = cluster.dependencies.clock.after(MAX_READ_MS, () => stop.abort());
+  let [own, unread, readBytes] = [0, 0, 0];
+  for (const extent of results) {
+    const { partition, start, end, leaderEpoch, progress } = extent;
+    const key = [topic, topicId, partition, leaderEpoch, start, progress.version, group].join(' ');
+    let { next, count } = remembered.get(key) ?? { next: Math.max(start, progress.nextOffset), count: 0 };
+    if (progress.countOthers(next, end) > 0 && !stop.signal.aborted) {
+      try {
+        for await (const record of readRange(cluster, { ...extent, start: next }, stop.signal)) {
+          if (!progress.has(record.offset) && readDeadLetter(record, group)?.letter.group === group) count++;
+          next = record.offset + 1;
+          readBytes += (record.key?.length ?? 0) + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES;
+          if (readBytes > MAX_READ_BYTES) stop.abort();
+          if (stop.signal.aborted) break;
+        }
+        if (!stop.signal.aborted) next = end;
+      } catch (error) {
+        if (!(error instanceof SluiceError)) throw error;
+        stop.abort();
+      }
+      remembered.set(key, { next, count });
+    }
+    own += count;
+    unread += progress.countOthers(next, end);
+  }
+  timer.cancel();
+  return { topic, pending: own + unread, isExact: unread === 0 };
+}
