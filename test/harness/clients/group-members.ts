@@ -143,7 +143,7 @@ export class GroupMembers {
         this.#checkGeneration(name, report.generation);
       }
     } else if ('revoked' in report) this.#endOwnership(name, report.at, new Set(report.revoked));
-    else if ('lost' in report) this.#endOwnership(name, report.at, new Set(report.lost), true);
+    else if ('lost' in report) this.#loseOwnership(name, report.at, report.lost);
     else if ('closed' in report) this.#endOwnership(name, report.at);
     else if ('failed' in report) this.#failures.push(`${name}: ${report.failed}`);
   }
@@ -172,12 +172,19 @@ export class GroupMembers {
   }
 
   /** Without `partitions`, the member loses all that it owns. */
-  #endOwnership(name: string, atMs: number, partitions?: ReadonlySet<number>, isLost = false): void {
+  #endOwnership(name: string, atMs: number, partitions?: ReadonlySet<number>): void {
     for (const ownership of this.#ownerships) {
       const isAffected = ownership.member === name && (partitions?.has(ownership.partition) ?? true);
-      if (!isAffected || ownership.toMs !== Number.POSITIVE_INFINITY) continue;
-      ownership.toMs = atMs;
-      ownership.isLost = isLost;
+      if (isAffected && ownership.toMs === Number.POSITIVE_INFINITY) ownership.toMs = atMs;
+    }
+  }
+
+  /** A member may learn of its removal only after it has given up the partitions. */
+  #loseOwnership(name: string, atMs: number, partitions: readonly number[]): void {
+    this.#endOwnership(name, atMs, new Set(partitions));
+    for (const partition of partitions) {
+      const latest = this.#ownerships.findLast((each) => each.member === name && each.partition === partition);
+      if (latest !== undefined) latest.isLost = true;
     }
   }
 

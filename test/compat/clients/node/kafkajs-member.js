@@ -22,7 +22,14 @@ const assignment = trackAssignment();
 consumer.on(consumer.events.REQUEST, ({ payload }) => {
   if (payload.apiName === 'JoinGroup') assignment.revokeAll(payload.sentAt);
 });
-consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => assignment.update(payload.memberAssignment[topic] ?? []));
+// kafkajs sends no heartbeats while it decodes a fetch, so on a busy machine its session can expire. It then works through the
+// fetched batches, whose commits fail, and the only sign of its removal is that it rejoins under a new member ID.
+let memberId;
+consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
+  if (memberId !== undefined && memberId !== payload.memberId) assignment.loseAll();
+  memberId = payload.memberId;
+  assignment.update(payload.memberAssignment[topic] ?? []);
+});
 consumer.on(consumer.events.CRASH, ({ payload }) => reportFailed(payload.error));
 leaveOnSigterm(() => {
   // Another member may get the partitions before this client learns that it has left the group.

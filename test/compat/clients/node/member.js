@@ -40,17 +40,23 @@ export class OffsetRanges {
 /** Reports the changes of the assignment, for clients that know only the whole assignment. */
 export function trackAssignment() {
   let assigned = [];
+  let lastAssigned = [];
   return {
     has: (partition) => assigned.includes(partition),
     update: (partitions, generation) => {
       const revoked = assigned.filter((partition) => !partitions.includes(partition));
       if (revoked.length > 0) report('revoked', revoked);
       const added = partitions.filter((partition) => !assigned.includes(partition));
-      assigned = [...partitions];
+      assigned = lastAssigned = [...partitions];
       report('assigned', added, { generation });
     },
     revokeAll: (at) => {
       if (assigned.length > 0) report('revoked', assigned, { at });
+      assigned = [];
+    },
+    /** The broker had removed the member, so its last partitions may have had another owner before it gave them up. */
+    loseAll: () => {
+      report('lost', lastAssigned);
       assigned = [];
     },
   };
