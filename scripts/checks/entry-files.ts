@@ -21,7 +21,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   'client/base': `*`,
   'client/cluster': `api-versions broker-connection cluster committed-offsets coordinator-link
     dependencies find-coordinator list-offsets metadata-cache offset-request pending-output retry-policy silent-brokers
-    transactional-consumer unreachable`,
+    stalled-leader transactional-consumer unreachable`,
   'client/consumer': `assignment/assigned-partition consumer-core consumer-counters consumer-events consumer-options fetching/fetch-errors
     fetching/fetch-request fetching/fetch-session fetching/fetched-batch fetching/fetcher fetching/joined-batch fetching/options fetching/read-position fetching/reader
     delivery/received-batch delivery/received-record delivery/record-delivery assignors/assignor group/group-settings
@@ -64,7 +64,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     eligible-leaders internal-topics log-directories min-isr-feature partition-quota partition-rules queues reassignments
     registration replica-hosts storable-names topic-names`,
   'server/coordinator': `pattern group/classic/classic-group group/classic/member group/classic/rebalance group/group
-    group/group-coordinator group/group-shard group/group-type group/modern/consumer/consumer-groups
+    group/group-coordinator group/group-shard group/group-type group/member-connection group/modern/consumer/consumer-groups
     group/modern/consumer/describe group/modern/modern-group group/modern/partitions group/modern/request-error
     group/modern/share/describe group/modern/share/share-group-service group/modern/share/share-groups
     group/modern/streams/describe group/modern/streams/heartbeat group/modern/streams/status

@@ -12,7 +12,7 @@
 import { type Clock, nextTick, type Timer } from '../../common/base/clock.ts';
 import type { LatencyHistogram } from '../../common/base/collections/latency-histogram.ts';
 import { formatEndpoint } from '../../common/base/endpoint.ts';
-import { messageOf } from '../../common/base/errors.ts';
+import { messageOf, systemErrorCode } from '../../common/base/errors.ts';
 import type { ReplyPart, ReplyRange } from '../../common/base/files/file-region.ts';
 import type { Logger } from '../../common/base/logging/logger.ts';
 import { IoBatch } from '../../common/base/scheduling/io-batch.ts';
@@ -84,6 +84,11 @@ export interface Connection {
    */
   onPeerEnd(listener: () => void): void;
   /**
+   * Whether the client closed or reset the connection before this side began to close it. It is set before the listeners of
+   * `onPeerEnd` are called, which also happens when this side closes. Absent on connections without a socket.
+   */
+  readonly isClosedByPeer?: boolean;
+  /**
    * Calls `listener` once when this side closes the connection, or at once if it has: pending responses should be sent
    * soon.
    */
@@ -153,6 +158,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
   readonly state = new SessionSlots();
   authenticated: boolean;
   peerRole: PeerRole = 'unknown';
+  isClosedByPeer = false;
   /** Receives the events of the socket. */
   readonly socketListener: SocketListener = {
     onData: (chunk) => this.#ioBatch.read(this.#onData, chunk),
@@ -476,6 +482,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
 
   #onEnd(): void {
     this.#peerEnded = true;
+    this.isClosedByPeer ||= this.#phase === 'serving';
     for (const listener of this.#peerEndListeners.splice(0)) listener();
     // Clients on one host often disconnect together, and closing a thousand TLS sockets takes a third of a second.
     if (this.#deps.logins.mustWait()) this.#deps.logins.add(() => this.#pull());
@@ -490,6 +497,7 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
 
   /** Logged at level debug, because clients disconnect all the time. */
   #onBroken(error: Error, event: ConnectionEvent): void {
+    this.isClosedByPeer ||= this.#phase === 'serving' && isReset(error);
     if (this.#phase !== 'closed') {
       this.#deps.logger.debug('Connection lost', { peer: this.#peer(), reason: error.message });
     }
@@ -809,4 +817,9 @@ export class ServedConnection implements FastPathConnection, ReplyOwner {
       this.#fail(`the last responses were not sent within ${limits.endingMs} ms`);
     }
   }
+}
+
+function isReset(error: Error): boolean {
+  const code = systemErrorCode(error);
+  return error instanceof PeerGone || code === 'ECONNRESET' || code === 'EPIPE';
 }

@@ -607,6 +607,31 @@ test('a connection stores typed values, and reports when it closes', async () =>
   assert.equal(ended, 2);
 });
 
+for (const [title, close, expected] of [
+  ['the client closes it', (client) => client.socket.end(), true],
+  ['the client resets it', (client) => client.socket.resetAndDestroy(), true],
+  ['the broker closes it, and the client follows', (_, connection) => connection.close(), false],
+  ['the broker destroys it', (_, connection) => connection.destroy!(), false],
+] satisfies [string, (client: RawClient, connection: Connection) => void, boolean][]) {
+  test(`a connection knows who has closed it when ${title}`, async () => {
+    let kept: Connection | undefined;
+    let isClosedByPeer: boolean | undefined;
+    const { listener } = await start((frame, connection) => {
+      kept = connection;
+      connection.onPeerEnd(() => {
+        isClosedByPeer = connection.isClosedByPeer;
+      });
+      return [framed(frame)];
+    });
+    const client = new RawClient(listener.port);
+    client.socket.write(request(1));
+    await until(() => client.frames().length === 1, 'the response arrives');
+    close(client, kept!);
+    await until(() => isClosedByPeer !== undefined, 'the connection reports its end');
+    assert.equal(isClosedByPeer, expected);
+  });
+}
+
 test('a throttled connection gets its response immediately, and its next request is served later', async () => {
   const clock = new RealTurnClock();
   const handler: RequestHandler = (frame, connection) => {

@@ -16,11 +16,11 @@ export interface JoinWatchParts {
 
 const WAITS = {
   joining:
-    'the coordinator is waiting for the other members. Typically, one has crashed or exited without close(), and its session has not expired yet (45 s by default). A member that is still processing a record also delays the rebalance',
+    'the coordinator is waiting for the other members. Typically, one has crashed or exited without close(), and its session has not expired yet (up to 45 s by default). A member that is still processing a record also delays the rebalance',
   syncing:
-    "the group's leader has not sent the assignment. If it has crashed, the group continues when its session expires (45 s by default)",
+    "the group's leader has not sent the assignment. If it has crashed, the group continues when its session expires (up to 45 s by default)",
   unassigned:
-    'other members have all partitions. If one has crashed or exited without close(), its partitions move when its session expires (45 s by default)',
+    'other members have all partitions. If one has crashed or exited without close(), its partitions move when its session expires (up to 45 s by default)',
 } as const;
 
 /**

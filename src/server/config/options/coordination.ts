@@ -42,6 +42,10 @@ export const coordinationOptions = {
     { default: 3000 },
     'How long a new classic group waits for more members before its first rebalance.',
   ),
+  'sluice.group.disconnect.detection.enable': bool(
+    { default: true },
+    'Removes a consumer from its group a few seconds after its connection closes, unless it returns. If disabled, a crashed consumer keeps its partitions until its session timeout expires, as in Kafka.',
+  ),
   'group.max.size': int({ default: INT_MAX, min: 1 }, 'Maximum number of members in a classic group.'),
   'group.coordinator.rebalance.protocols': list(
     { default: 'classic,consumer,streams', allowed: ['consumer', 'classic', 'share', 'streams'] },

@@ -24,6 +24,7 @@ import { joinErrorResponse, syncErrorResponse } from './classic/error-responses.
 import { joinGroup } from './classic/join.ts';
 import { type LeavingMember, leaveGroup } from './classic/leave.ts';
 import { heartbeat, syncGroup } from './classic/sync.ts';
+import type { MemberRequest } from './disconnect-detector.ts';
 import {
   type DeletedGroup,
   type DescribedGroup,
@@ -36,6 +37,7 @@ import {
 } from './group-admin.ts';
 import { GroupShard, groupFormat } from './group-shard.ts';
 import type { GroupClient } from './group-type.ts';
+import type { MemberConnection } from './member-connection.ts';
 import {
   heartbeatClassicMember,
   joinClassicMember,
@@ -82,6 +84,34 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
   }
 
   joinGroup(request: JoinGroupRequest, client: GroupClient): Promise<JoinGroupResponse> {
+    return this.#serveMember('join', request, client.connection, () => this.#joinGroup(request, client));
+  }
+
+  syncGroup(request: SyncGroupRequest, connection?: MemberConnection): Promise<SyncGroupResponse> {
+    return this.#serveMember('sync', request, connection, () => this.#syncGroup(request));
+  }
+
+  heartbeat(request: HeartbeatRequest, connection?: MemberConnection): Promise<HeartbeatResponse> {
+    return this.#serveMember('heartbeat', request, connection, () => this.#heartbeat(request));
+  }
+
+  /** Shows a request and its outcome to the `DisconnectDetector`. */
+  async #serveMember<Response extends { readonly errorCode?: number; readonly memberId?: string | null }>(
+    type: MemberRequest['type'],
+    { groupId, memberId }: Pick<MemberRequest, 'groupId' | 'memberId'>,
+    connection: MemberConnection | undefined,
+    serve: () => Promise<Response>,
+  ): Promise<Response> {
+    const request = { type, groupId, memberId, connection };
+    this.activeStateOf(groupId)?.context.disconnects.onRequest(request);
+    const response = await serve();
+    // A new member may learn its ID only from the response.
+    const answered = { ...request, memberId: memberId || (response.memberId ?? '') };
+    this.activeStateOf(groupId)?.context.disconnects.onResponse(answered, response.errorCode ?? ErrorCode.NONE);
+    return response;
+  }
+
+  #joinGroup(request: JoinGroupRequest, client: GroupClient): Promise<JoinGroupResponse> {
     const { groupId, memberId, sessionTimeoutMs } = request;
     const config = this.context.config();
     if (groupId === '') return Promise.resolve(joinErrorResponse(ErrorCode.INVALID_GROUP_ID, memberId));
@@ -113,7 +143,7 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
     });
   }
 
-  syncGroup(request: SyncGroupRequest): Promise<SyncGroupResponse> {
+  #syncGroup(request: SyncGroupRequest): Promise<SyncGroupResponse> {
     const { groupId } = request;
     if (groupId === '') return Promise.resolve(syncErrorResponse(ErrorCode.INVALID_GROUP_ID));
     return new Promise((resolve) => {
@@ -138,7 +168,7 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
     });
   }
 
-  heartbeat(request: HeartbeatRequest): Promise<HeartbeatResponse> {
+  #heartbeat(request: HeartbeatRequest): Promise<HeartbeatResponse> {
     const { groupId } = request;
     if (groupId === '') return Promise.resolve({ errorCode: ErrorCode.INVALID_GROUP_ID });
     return this.write<HeartbeatResponse>(
@@ -181,10 +211,12 @@ export class GroupCoordinator extends Coordinator<GroupShard, CoordinatorRecord>
     request: ConsumerGroupHeartbeatRequest,
     client: GroupClient,
   ): Promise<ConsumerGroupHeartbeatResponse> {
-    return this.write<ConsumerGroupHeartbeatResponse>(
-      request.groupId,
-      (state) => consumerHeartbeat(state.of(ConsumerGroups), request, client),
-      (errorCode) => ({ errorCode, memberId: null, memberEpoch: 0, heartbeatIntervalMs: 0, assignment: null }),
+    return this.#serveMember('heartbeat', request, client.connection, () =>
+      this.write<ConsumerGroupHeartbeatResponse>(
+        request.groupId,
+        (state) => consumerHeartbeat(state.of(ConsumerGroups), request, client),
+        (errorCode) => ({ errorCode, memberId: null, memberEpoch: 0, heartbeatIntervalMs: 0, assignment: null }),
+      ),
     );
   }
 

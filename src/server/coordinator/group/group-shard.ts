@@ -8,6 +8,7 @@ import { type CoordinatorRecord, formatOf, type RecordKind } from '../runtime/re
 import type { RecordFormat, RecordPosition, ShardState, ShardTimers } from '../runtime/shard-state.ts';
 import { ClassicGroup } from './classic/classic-group.ts';
 import { ClassicGroups } from './classic/classic-groups.ts';
+import { DisconnectDetector } from './disconnect-detector.ts';
 import type { GroupContext, GroupManager, GroupResult, GroupServices, GroupType } from './group-type.ts';
 import { Groups } from './groups.ts';
 import { ConsumerGroups } from './modern/consumer/consumer-groups.ts';
@@ -50,7 +51,9 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
     const rebalances = latest?.rebalances ?? new Rebalances(services);
     const groups = new Groups(latest?.groups);
     const offsets = new CommittedOffsets(latest?.offsets);
-    this.context = { ...services, timers, rebalances, groups, offsets, loadedAtMs: services.clock.wallMs() };
+    const disconnects = latest?.disconnects ?? this.#createDetector(services, groups);
+    const loadedAtMs = services.clock.wallMs();
+    this.context = { ...services, timers, rebalances, disconnects, groups, offsets, loadedAtMs };
     this.#cleaner = latest === undefined ? new DeletedTopicCleaner(this.context) : undefined;
     this.#assumedIds = latest === undefined ? new AssumedTopicIds(this.context) : undefined;
     for (const type of GROUP_TYPES) {
@@ -58,6 +61,19 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
       this.#managers.set(type, manager);
       for (const kind of type.records) this.#managerOfKind.set(kind, manager);
     }
+  }
+
+  #createDetector({ clock, config }: GroupServices, groups: Groups): DisconnectDetector {
+    return new DisconnectDetector({
+      clock,
+      groups,
+      isEnabled: () => config().get('sluice.group.disconnect.detection.enable'),
+      sessionOf: (groupId, memberId) =>
+        this.#managers
+          .values()
+          .map((manager) => manager.expirableSession?.(groupId, memberId))
+          .find((session) => session !== undefined),
+    });
   }
 
   /** The groups of one type. */
@@ -89,6 +105,7 @@ export class GroupShard implements ShardState<CoordinatorRecord> {
   }
 
   onUnloaded(): void {
+    this.context.disconnects.close();
     for (const manager of this.#managers.values()) manager.onUnloaded?.();
   }
 

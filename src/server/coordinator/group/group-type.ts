@@ -4,7 +4,9 @@ import type { MetadataImage } from '../../metadata/image.ts';
 import type { CoordinatorContext } from '../runtime/coordinator.ts';
 import type { CoordinatorRecord, RecordKind } from '../runtime/record-kind.ts';
 import type { CoordinatorResult, ShardTimers } from '../runtime/shard-state.ts';
+import type { DisconnectDetector, ExpirableSession } from './disconnect-detector.ts';
 import type { Groups } from './groups.ts';
+import type { MemberConnection } from './member-connection.ts';
 import type { CommittedOffsets } from './offsets/committed-offsets.ts';
 import type { Rebalances } from './rebalances.ts';
 
@@ -15,12 +17,14 @@ export interface GroupType<Manager extends GroupManager = GroupManager> {
   new (shard: GroupContext): Manager;
 }
 
-/** The methods have the same meaning as in `ShardState`. */
+/** The methods without a comment have the same meaning as in `ShardState`. */
 export interface GroupManager {
   replay(record: CoordinatorRecord): void;
   onLoaded(): void;
   onUnloaded?(): void;
   onMetadataUpdate?(delta: MetadataDelta, image: MetadataImage): void;
+  /** The session of a member of this group type, if it may end early because the member's client has disconnected. */
+  expirableSession?(groupId: string, memberId: string): ExpirableSession | undefined;
 }
 
 export type GroupServices = Pick<
@@ -33,6 +37,7 @@ export interface GroupContext extends GroupServices {
   readonly groups: Groups;
   readonly offsets: CommittedOffsets;
   readonly rebalances: Rebalances;
+  readonly disconnects: DisconnectDetector;
   readonly timers: ShardTimers<CoordinatorRecord>;
   /** When this broker became the coordinator. */
   readonly loadedAtMs: number;
@@ -46,6 +51,7 @@ export interface GroupClient {
   readonly apiVersion: number;
   /** Whether a pattern of this client may match the topic. Default: all topics. */
   readonly mayDescribe?: (topic: string) => boolean;
+  readonly connection?: MemberConnection;
 }
 
 /** The outcome of a request to the group coordinator. */

@@ -121,7 +121,7 @@ export abstract class Coordinator<State extends ShardState<Rec>, Rec> {
     return shard?.read(operation, errorReply) ?? Promise.resolve(errorReply(ErrorCode.NOT_COORDINATOR));
   }
 
-  /** For memory estimates. The state includes uncommitted changes. */
+  /** For memory estimates and transient state. The state includes uncommitted changes. */
   activeStateOf(key: string): State | undefined {
     const shard = this.shard(this.partitionFor(key));
     return shard?.phase === 'active' ? shard.state : undefined;

@@ -4,6 +4,7 @@ import { type SyncGroupResponse, syncGroup } from '../../../../common/protocol/a
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { BrokerServices } from '../../services.ts';
+import { memberConnectionOf } from '../group-client.ts';
 import { handler } from '../handler.ts';
 import { onGroup } from '../required-permissions.ts';
 
@@ -13,5 +14,5 @@ export const handleSyncGroup = (services: BrokerServices) =>
     if (hasNoProtocol && context.header.apiVersion >= syncGroup.since.protocol) {
       return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL, assignment: Buffer.alloc(0) };
     }
-    return services.groups.syncGroup(request);
+    return services.groups.syncGroup(request, memberConnectionOf(context.connection));
   });

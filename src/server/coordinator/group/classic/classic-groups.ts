@@ -1,10 +1,13 @@
 /** The classic groups of one shard. */
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import { CONSUMER_PROTOCOL_TYPE } from '../../../../common/protocol/state/consumer-protocol.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
+import type { ExpirableSession } from '../disconnect-detector.ts';
 import type { GroupContext, GroupManager } from '../group-type.ts';
 import { ClassicGroup, GROUP_METADATA } from './classic-group.ts';
 import { groupFromRecord } from './group-record.ts';
-import { prepareRebalance, renewSession } from './rebalance.ts';
+import { isKafkaStreams } from './member.ts';
+import { expireDisconnected, prepareRebalance, renewSession } from './rebalance.ts';
 
 export class ClassicGroups implements GroupManager {
   static readonly records = [GROUP_METADATA];
@@ -30,6 +33,18 @@ export class ClassicGroups implements GroupManager {
         prepareRebalance(shard, group, 'the group has more members than group.max.size');
       }
     }
+  }
+
+  expirableSession(groupId: string, memberId: string): ExpirableSession | undefined {
+    const group = this.#shard.groups.classic(groupId);
+    const member = group?.members.get(memberId);
+    if (group?.protocolType !== CONSUMER_PROTOCOL_TYPE || member === undefined) return undefined;
+    if (member.groupInstanceId !== null || isKafkaStreams(member.protocols)) return undefined;
+    return {
+      timeoutMs: member.sessionTimeoutMs,
+      heartbeatIntervalMs: undefined,
+      expire: (disconnect) => expireDisconnected(this.#shard, group, member, disconnect),
+    };
   }
 
   onUnloaded(): void {

@@ -283,6 +283,7 @@ function addMember(join: JoinContext, memberId: string): GroupResult<void> {
   };
   group.add(member);
   context.rebalances.memberJoined(group.groupId, memberId);
+  context.disconnects.onJoined({ type: 'join', groupId: group.groupId, memberId, connection: client.connection });
   group.awaitJoin(member, join.respond);
   startSession(context, group.groupId, memberId, NEW_MEMBER_JOIN_TIMEOUT_MS);
   return rebalanceOrCompleteJoin(context, group, withClientReason(`member ${memberId} joined`, join.reason));

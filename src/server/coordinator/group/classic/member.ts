@@ -37,6 +37,11 @@ export function metadataOf(member: ClassicMember, protocol: string | null): Buff
   return member.protocols.find(({ name }) => name === protocol)?.metadata;
 }
 
+/** Kafka Streams stays in its group when it closes, so that a restarted instance gets its tasks back with their local state. */
+export function isKafkaStreams(protocols: readonly SupportedProtocol[]): boolean {
+  return protocols.some(({ name }) => name === 'stream');
+}
+
 /** Copies the metadata, because a view would keep the whole request frame or read buffer in memory. */
 export function copyOfProtocols(protocols: readonly SupportedProtocol[]): SupportedProtocol[] {
   return protocols.map(({ name, metadata }) => ({ name, metadata: unpooled(metadata) }));

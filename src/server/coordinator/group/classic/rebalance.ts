@@ -4,6 +4,7 @@
  */
 import type { JoinGroupResponse } from '../../../../common/protocol/apis/join-group.ts';
 import { type ErrorCode as Code, ErrorCode } from '../../../../common/protocol/error-codes.ts';
+import { DISCONNECTED_MEMBER, type Disconnect } from '../disconnect-detector.ts';
 import { EMPTY_RESULT, type GroupContext, type GroupResult } from '../group-type.ts';
 import type { ClassicGroup } from './classic-group.ts';
 import { classicGroupRecord } from './group-record.ts';
@@ -68,6 +69,26 @@ function expireSession(context: GroupContext, groupId: string, memberId: string)
   return canRebalance(group.state) && !group.isEmpty
     ? prepareRebalance(context, group, reason)
     : completeJoinIfAllJoined(context, group);
+}
+
+/** Makes the session timer of a member expire now. */
+export function expireDisconnected(
+  context: GroupContext,
+  group: ClassicGroup,
+  member: ClassicMember,
+  { reason, silentMs, wasJoining }: Disconnect,
+): void {
+  // A request is pending on another connection.
+  if (!wasJoining && isWaiting(member)) return;
+  const { memberId } = member;
+  context.timers.runNow(heartbeatKey(group.groupId, memberId), () => {
+    if (!group.members.has(memberId)) return EMPTY_RESULT;
+    context.logger.info(DISCONNECTED_MEMBER, { group: group.groupId, member: memberId, reason });
+    // A member without an assignment cannot have crashed at a record, so it is no evidence of a poison message.
+    if (wasJoining) group.remove(memberId);
+    else removeMember(context, group, memberId, { silentMs });
+    return rebalanceOrCompleteJoin(context, group, reason);
+  });
 }
 
 export function removeMember(

@@ -8,6 +8,7 @@ import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import type { MetadataDelta } from '../../../metadata/delta.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { CoordinatorRecord } from '../../runtime/record-kind.ts';
+import { DISCONNECTED_MEMBER, type Disconnect } from '../disconnect-detector.ts';
 import { canBeReplaced } from '../group.ts';
 import { EMPTY_RESULT, type GroupContext, type GroupManager, type GroupResult } from '../group-type.ts';
 import type { ModernMember } from './member.ts';
@@ -184,6 +185,18 @@ export abstract class ModernGroups<G extends ModernGroup<Member, Target>, Member
       if (group === undefined || member === undefined || stillApplies?.(member) === false) return EMPTY_RESULT;
       logger.info('Group member fenced after a timeout', { group: groupId, member: memberId, timeout: timeout.name });
       return this.fence(group, [member], `member ${memberId} ${timeout.failure} for ${delayMs} ms`, undefined, delayMs);
+    });
+  }
+
+  /** Makes the session timer of a member expire now. */
+  protected expireDisconnected(groupId: string, memberId: string, { reason, silentMs }: Disconnect): void {
+    const { timers, logger } = this.shard;
+    timers.runNow(timerKey(SESSION_TIMEOUT, groupId, memberId), () => {
+      const group = this.find(groupId);
+      const member = group?.members.get(memberId);
+      if (group === undefined || member === undefined) return EMPTY_RESULT;
+      logger.info(DISCONNECTED_MEMBER, { group: groupId, member: memberId, reason });
+      return this.fence(group, [member], reason, undefined, silentMs);
     });
   }
 

@@ -94,6 +94,7 @@ function checkCommit(
     const isNotFound = apiVersion >= minVersion;
     return { errorCode: isNotFound ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION };
   }
+  context.disconnects.onReturn(groupId, memberId);
   const committer = { memberId, groupInstanceId, generationOrEpoch, transactional, apiVersion };
   const decision = group.checkOffsetCommit(committer);
   if (decision.errorCode === ErrorCode.NONE) renewClassicSession(context, group, memberId);

@@ -2,6 +2,8 @@
 import type { MetadataDelta } from '../../../../metadata/delta.ts';
 import { configsOf, type MetadataImage, RESOURCE_TYPE } from '../../../../metadata/image.ts';
 import type { TopicPartitions } from '../../assignors/assignor.ts';
+import { isKafkaStreams } from '../../classic/member.ts';
+import type { ExpirableSession } from '../../disconnect-detector.ts';
 import type { GroupResult } from '../../group-type.ts';
 import { MEMBER_STATE } from '../member.ts';
 import { type FoundGroup, type MemberTimeout, ModernGroups, SESSION_TIMEOUT } from '../modern-groups.ts';
@@ -52,6 +54,19 @@ export class ConsumerGroups extends ModernGroups<ConsumerGroup, ConsumerMember, 
 
   override startSession(groupId: string, member: ConsumerMember): void {
     super.startSession(groupId, member, member.classic?.sessionTimeoutMs);
+  }
+
+  expirableSession(groupId: string, memberId: string): ExpirableSession | undefined {
+    const member = this.find(groupId)?.members.get(memberId);
+    if (member === undefined || member.instanceId !== null) return undefined;
+    const { classic } = member;
+    if (classic !== null && isKafkaStreams(classic.supportedProtocols)) return undefined;
+    const { sessionTimeoutMs, heartbeatIntervalMs } = this.settings(groupId);
+    return {
+      timeoutMs: classic?.sessionTimeoutMs ?? sessionTimeoutMs,
+      heartbeatIntervalMs: classic === null ? heartbeatIntervalMs : undefined,
+      expire: (disconnect) => this.expireDisconnected(groupId, memberId, disconnect),
+    };
   }
 
   /** Starts the rebalance timeout of a member that must revoke partitions, and cancels it otherwise. */

@@ -64,11 +64,18 @@ export function applyMemberUpdate(consumers: ConsumerGroups, update: MemberUpdat
     records.push(group.assignmentRecord(member));
     consumers.updateRevocationTimer(group.groupId, member);
   }
-  if (isNew) consumers.shard.rebalances.memberJoined(group.groupId, member.memberId);
+  if (isNew) onJoined(consumers, update);
   if (groupEpoch.epoch > group.groupEpoch) {
     consumers.shard.rebalances.started(group.groupId, rebalanceReason(update, { isNew, subscriptionChanged }));
   }
   return { member, records };
+}
+
+function onJoined({ shard }: ConsumerGroups, { group: { groupId }, updated, client }: MemberUpdate): void {
+  const { memberId, classic } = updated;
+  shard.rebalances.memberJoined(groupId, memberId);
+  const type = classic === null ? 'heartbeat' : 'join';
+  shard.disconnects.onJoined({ type, groupId, memberId, connection: client.connection });
 }
 
 function rebalanceReason(
