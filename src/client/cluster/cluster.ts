@@ -106,7 +106,7 @@ export class Cluster implements AsyncDisposable {
   readonly #pool: ConnectionPool;
   readonly #cache = new MetadataCache();
   readonly #stop = new AbortController();
-  /** Times of the last failed connections by address. */
+  /** Times of the last failed connections or stalled requests, by address. */
   readonly #failures = new Map<string, number>();
   /** Brokers whose last connection has failed. */
   readonly #unreachable = new Set<BrokerId>();
@@ -527,6 +527,12 @@ export class Cluster implements AsyncDisposable {
     if (clock.monotonicMs() - (this.#respondedMs.get(connection) ?? -Infinity) < SLOW_BROKER_MS) return;
     await ping(connection);
     this.#respondedMs.set(connection, clock.monotonicMs());
+  }
+
+  /** For a while, requests that any broker can serve go to this one only if no other is reachable. */
+  avoidBroker(id: BrokerId): void {
+    const broker = this.#cache.brokers.get(id);
+    if (broker !== undefined) this.#failures.set(formatEndpoint(broker), this.dependencies.clock.monotonicMs());
   }
 
   #failedLately(endpoint: Endpoint): boolean {

@@ -19,6 +19,8 @@ export class SimulatedLogs {
   readonly partitions = new Map<string, Buffer[]>();
   /** Called for each partition of a fetch. A code other than 0 is returned as its error. */
   refuse: (partition: number, broker: number, offset: number) => number = () => 0;
+  /** A broker holds its fetches while this returns true. */
+  hangs: (broker: number) => boolean = () => false;
   /** No fetch waits longer. */
   maxWaitMs = 500;
   /** The preferred replica in the leader's responses. */
@@ -83,6 +85,7 @@ export class SimulatedLogs {
   #serveFetches(): void {
     const { clock } = this.#brokers;
     this.#brokers.serve(fetch, async (request, { broker }) => {
+      while (this.hangs(broker)) await new Promise<void>((resolve) => clock.after(50, resolve));
       const { maxWaitMs, maxBytes } = request;
       const session = this.#session(request);
       if (session === undefined) return { errorCode: 0, sessionId: 0, responses: [] };

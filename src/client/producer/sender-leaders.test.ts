@@ -1,9 +1,10 @@
 /** How the producer finds the leaders of partitions, and follows them through elections and outages. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
 import type { SluiceError } from '../../common/base/errors.ts';
 import { metadata } from '../../common/protocol/apis/metadata.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
+import type { InternalProducerOptions } from './options.ts';
 import { SimulatedProducer } from './simulated-producer.test-support.ts';
 
 const { NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION } = ErrorCode;
@@ -213,4 +214,85 @@ test('a partition without a leader does not hold up the other partitions of its 
   sim.send('b', { partition: 2 });
   await sim.pass(1000);
   assert.deepEqual(sim.outcomes, { b: 0 });
+});
+
+describe('a leader that does not respond', () => {
+  /** Broker 0 has acknowledged `a`, and does not answer the request with `b`. */
+  async function withStalledLeader(options?: InternalProducerOptions) {
+    const sim = new SimulatedProducer(options);
+    await sim.sendNow('a');
+    const reply = sim.holdReply();
+    await sim.sendNow('b');
+    return { sim, reply };
+  }
+
+  test('is left soon after another is elected, and its batches are retried in order with their sequence numbers', async () => {
+    const { sim } = await withStalledLeader({ retries: 1 });
+    sim.replies.push('silence');
+    await sim.sendNow('c');
+    await sim.pass(9000);
+    sim.elect(0, 1);
+    await sim.pass(1000);
+    assert.deepEqual(sim.timeline, ['a@0', 'b@0', 'c@0', 'b@10000', 'c@10000']);
+    assert.deepEqual(sim.sequences.slice(3), sim.sequences.slice(1, 3));
+    assert.deepEqual(sim.outcomes, { a: 0, b: 1, c: 2 });
+  });
+
+  test('is not asked for the metadata', async () => {
+    const { sim } = await withStalledLeader();
+    await sim.pass(20_000);
+    const asked = sim.brokers.of(metadata).flatMap(({ broker, atMs }) => (atMs > 0 ? [broker] : []));
+    assert.deepEqual(asked, Array(10).fill(1));
+  });
+
+  test('keeps the batches of partitions that it still leads', async () => {
+    const sim = new SimulatedProducer();
+    const reply = sim.holdReply();
+    sim.send('a');
+    await sim.sendNow('b', { partition: 1 });
+    sim.elect(0, 1);
+    await sim.pass(5000);
+    assert.deepEqual(sim.outcomes, { a: 0 });
+    await reply();
+    assert.deepEqual([sim.timeline, sim.outcomes], [['a@0', 'b@0', 'a@2000'], { a: 0, b: 0 }]);
+  });
+
+  for (const late of [NOT_LEADER_OR_FOLLOWER, 'break'] as const) {
+    test(`cannot disturb the retry with a late outcome (${late})`, async () => {
+      const { sim, reply } = await withStalledLeader();
+      const replyToRetry = sim.holdReply();
+      sim.elect(0, 1);
+      await sim.pass(2000);
+      await reply(late);
+      await sim.pass(1000);
+      await replyToRetry();
+      await sim.pass(1000);
+      assert.deepEqual([sim.sent, sim.outcomes], [['a', 'b', 'b'], { a: 0, b: 1 }]);
+    });
+  }
+
+  test('may have written the batch, so a sequence error from its successor does not lead to a copy', async () => {
+    const { sim } = await withStalledLeader();
+    sim.replies.push(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
+    sim.elect(0, 1);
+    await sim.pass(5000);
+    assert.deepEqual(sim.sent, ['a', 'b', 'b']);
+    assert.match(sim.errors['b']!.message, /an earlier attempt may have been written/);
+  });
+
+  for (const [title, options, partition] of [
+    ['the producer is not idempotent', { idempotent: false }, { leader: 1, leaderEpoch: 1 }],
+    ['the producer must not retry', { retries: 0 }, { leader: 1, leaderEpoch: 1 }],
+    ['the other leader has no higher epoch', {}, { leader: 1, leaderEpoch: 0 }],
+    ['only the epoch has changed', {}, { leader: 0, leaderEpoch: 1 }],
+    ['the partition has no leader', {}, { leader: -1, leaderEpoch: 1 }],
+  ] as const) {
+    test(`is waited for if ${title}`, async () => {
+      const { sim, reply } = await withStalledLeader(options);
+      sim.brokers.topics[0]!.partitions[0] = partition;
+      await sim.pass(20_000);
+      await reply();
+      assert.deepEqual([sim.sent, sim.outcomes], [['a', 'b'], { a: 0, b: 1 }]);
+    });
+  }
 });

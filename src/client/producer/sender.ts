@@ -22,6 +22,8 @@ import type { StallSource } from '../base/outage-log.ts';
 import type { BrokerConnection } from '../cluster/broker-connection.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { BrokerInfo, TopicInfo } from '../cluster/metadata-cache.ts';
+import { hasNewLeader, refreshLeaders, STALL_MS } from '../cluster/stalled-leader.ts';
+import { InFlightRequests } from './in-flight-requests.ts';
 import type { ResolvedProducerOptions } from './options.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import {
@@ -72,7 +74,9 @@ interface BrokerState {
   readonly leader: BrokerId;
   connection: BrokerConnection | undefined;
   opening: boolean;
+  /** Counts against `maxInFlight`. Includes requests that are still being compressed. */
   requests: number;
+  readonly inFlight: InFlightRequests;
   notBeforeMs: number;
   failures: number;
   /** Since when the broker cannot be reached; undefined if it can. */
@@ -262,6 +266,7 @@ export class Sender {
     for (const [broker, ready] of readyByBroker) this.#sendTo(broker, ready, hasIdentity);
     for (const broker of this.#brokers.values()) {
       if (broker.notBeforeMs > nowMs) wakeAtMs = Math.min(wakeAtMs, broker.notBeforeMs);
+      wakeAtMs = Math.min(wakeAtMs, this.#checkForStall(broker, nowMs));
       if (broker.lostMs === undefined) continue;
       if (broker.nextCheckMs <= nowMs) this.#findNewLeaders(broker, broker.lostMs);
       wakeAtMs = Math.min(wakeAtMs, broker.nextCheckMs);
@@ -410,6 +415,7 @@ export class Sender {
     }
     broker.requests++;
     const sentMs = this.#nowMs();
+    const request = broker.inFlight.add(entries, sentMs);
     connection.request(produce, body, options).then(
       (response) => {
         broker.requests--;
@@ -420,13 +426,13 @@ export class Sender {
         this.counters.throttleMs += response.throttleTimeMs;
         this.counters.requestMs += tookMs;
         this.counters.slowestRequestMs = Math.max(this.counters.slowestRequestMs, tookMs);
-        this.#onResponse(entries, response);
+        this.#onResponse(broker.inFlight.finish(request, sentMs + tookMs), response);
         this.wakeUp();
       },
       (error: unknown) => {
         broker.requests--;
         this.#markLost(broker);
-        this.#onRequestFailed(entries, error);
+        this.#onRequestFailed(broker.inFlight.finish(request, this.#nowMs()), error);
         this.wakeUp();
       },
     );
@@ -587,15 +593,19 @@ export class Sender {
       this.#failBatch(entry, error);
       return;
     }
+    this.#requeue(entry, error);
+    this.#backOff(queue);
+    debug?.(
+      `sending to ${nameOf(queue)} again in ${Math.round(queue.notBeforeMs - this.#nowMs())} ms: ${describeFailure(error)}`,
+    );
+  }
+
+  #requeue({ queue, batch }: ProduceEntry, error: SluiceError): void {
     this.counters.retriedBatches++;
     this.counters.retriedRecords += batch.count;
     const { topic, partition } = queue;
     if (hasSubscribers('retried')) publish('retried', { topic, partition, records: batch.count, error });
     queue.requeue(batch);
-    this.#backOff(queue);
-    debug?.(
-      `sending to ${nameOf(queue)} again in ${Math.round(queue.notBeforeMs - this.#nowMs())} ms: ${describeFailure(error)}`,
-    );
   }
 
   #backOff(queue: PartitionQueue): void {
@@ -835,6 +845,33 @@ export class Sender {
     );
   }
 
+  /** Returns when to check again. Without idempotence, an early retry could write a batch twice. */
+  #checkForStall(broker: BrokerState, nowMs: number): number {
+    if (!this.#options.idempotent || this.#options.retries === 0) return Infinity;
+    const { inFlight } = broker;
+    if (inFlight.stallAtMs <= nowMs) {
+      inFlight.stallAtMs = nowMs + STALL_MS;
+      void this.#leaveIfReplaced(broker);
+    }
+    return inFlight.stallAtMs;
+  }
+
+  /**
+   * Retries the batches of partitions that have a new leader. The stalled broker may have written and replicated them, in
+   * which case the new leader recognizes their sequence numbers. No attempt has failed, so this does not use up `retries`.
+   */
+  async #leaveIfReplaced({ leader, inFlight }: BrokerState): Promise<void> {
+    const cluster = this.#cluster;
+    await refreshLeaders(cluster, leader, this.#active);
+    for (const entry of inFlight.abandon(({ topic, queue }) => hasNewLeader(cluster, topic, queue.partition))) {
+      if (entry.batch.outcome !== undefined) continue;
+      entry.batch.markUncertain();
+      const why = `broker ${leader} does not respond, and another leader has been elected`;
+      this.#requeue(entry, brokerError(ErrorCode.NOT_LEADER_OR_FOLLOWER, nameOf(entry.queue), why));
+    }
+    this.wakeUp();
+  }
+
   #markLost(broker: BrokerState): void {
     if (broker.lostMs !== undefined) return;
     broker.lostMs = this.#nowMs();
@@ -900,6 +937,7 @@ function newBrokerState(leader: BrokerId): BrokerState {
     connection: undefined,
     opening: false,
     requests: 0,
+    inFlight: new InFlightRequests(),
     notBeforeMs: 0,
     failures: 0,
     lostMs: undefined,

@@ -4,10 +4,12 @@
  * again, so a partition that becomes ready later is served by short fetches until the next long poll includes it. Short
  * fetches never wait on the broker, so they can use the client's shared connection.
  */
+import type { Timer } from '../../../common/base/clock.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import { fetch } from '../../../common/protocol/apis/fetch.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { brokerError } from '../../base/errors.ts';
+import { hasNewLeader, refreshLeaders, STALL_MS } from '../../cluster/stalled-leader.ts';
 import {
   type FetchLimits,
   type FetchResponse,
@@ -95,8 +97,10 @@ export class BrokerFetches {
       position.shortFetches = pending.isLongPoll ? 0 : position.shortFetches + 1;
       position.requestedAtMs = nowMs;
     }
+    const stallChecks = this.#watch(pending);
     this.#request(pending).then(
       (response) => {
+        stallChecks.cancel();
         if (pending.isLongPoll) this.#isHealthy = true;
         const targets = this.#finish(pending);
         if (this.#context.isStopped()) return;
@@ -104,12 +108,37 @@ export class BrokerFetches {
         this.#afterResponse();
       },
       (error: unknown) => {
+        stallChecks.cancel();
         if (pending.isLongPoll) this.#session.onFailure();
         this.#responses.onFailure(this.#finish(pending), error, this.#isHealthy);
         this.#isHealthy = false;
         this.#context.wakeUp();
       },
     );
+  }
+
+  #watch(pending: PendingFetch): Timer {
+    const { cluster, options } = this.#context;
+    const { clock } = cluster.dependencies;
+    const onStall = (): void => {
+      if (this.#context.isStopped()) return;
+      timer = clock.after(STALL_MS, onStall);
+      void this.#releaseMovedPartitions(pending);
+    };
+    let timer = clock.after((pending.isLongPoll ? options.maxWaitMs : 0) + STALL_MS, onStall);
+    return { cancel: () => timer.cancel() };
+  }
+
+  /** Partitions with a new leader stop waiting for a stalled fetch. If its response does arrive, they ignore it. */
+  async #releaseMovedPartitions(pending: PendingFetch): Promise<void> {
+    const { cluster } = this.#context;
+    await refreshLeaders(cluster, this.#broker, this.#context.positions());
+    for (const { position, topic } of pending.targets) {
+      if (position.request !== pending || !hasNewLeader(cluster, topic, position.partition)) continue;
+      position.request = undefined;
+      position.preferredReplica = -1;
+    }
+    this.#context.wakeUp();
   }
 
   /** Returns the targets that no later request has taken over. */

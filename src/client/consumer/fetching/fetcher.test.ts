@@ -251,3 +251,18 @@ test('metadata from a lagging broker does not end fetching from the current lead
   assert.deepEqual(await fixture.read(2000), [0]);
   assert.ok(fixture.brokers.of(fetch).some(({ broker }) => broker === 2));
 });
+
+test('a partition leaves a stalled leader once another is elected, and ignores its late response', async () => {
+  const fixture = await Fixture.start({ maxWaitMs: 500 }, ({ logs }) => {
+    logs.hangs = (broker) => broker === 1;
+  });
+  const { brokers, logs, partitions } = fixture;
+  fixture.append(0);
+  assert.deepEqual(await fixture.read(9000), []);
+  partitions[0] = { leader: 2, leaderEpoch: 1 };
+  assert.deepEqual(await fixture.read(2000), [0]);
+  logs.hangs = () => false;
+  fixture.append(0);
+  assert.deepEqual(await fixture.read(2000), [1]);
+  assert.equal(brokers.of(fetch).filter(({ broker }) => broker === 1).length, 1);
+});

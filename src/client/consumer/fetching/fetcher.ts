@@ -63,6 +63,7 @@ export class Fetcher {
       options,
       buffer: this.#buffer,
       counters: this.counters,
+      positions: () => this.#positions,
       isStopped: () => this.#stopped,
       wakeUp: () => this.wakeUp(),
       wakeReader: () => this.wakeReader(),

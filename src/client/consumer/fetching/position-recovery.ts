@@ -27,6 +27,7 @@ export interface FetchContext {
   readonly options: FetchOptions;
   readonly buffer: FetchBuffer;
   readonly counters: FetchCounters;
+  positions(): readonly ReadPosition[];
   isStopped(): boolean;
   wakeUp(): void;
   wakeReader(): void;
