@@ -47,6 +47,10 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   cores: { directory: 'cluster', description: 'Throughput of one versus two broker processes', isInReport: true },
   replication: { directory: 'cluster', description: 'Downtime for real clients when leaders are killed' },
+  'hung-leader': {
+    directory: 'cluster',
+    description: 'Downtime for a producer and a consumer when their leader hangs',
+  },
   'distant-clients': {
     directory: 'cluster',
     description: 'Throughput of a container over a high-latency link (requires root)',
@@ -69,6 +73,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'key-order': { directory: 'clients', description: 'Per-key concurrency compared with a sequential loop' },
   'uneven-partitions': { directory: 'clients', description: 'How an idle partition affects a consumer with a backlog' },
   recovery: { directory: 'clients', description: 'Client recovery from faults, compared with KafkaJS (requires nft)' },
+  'crashed-consumer': { directory: 'clients', description: 'How long a group stalls when a member is killed' },
   serializers: { directory: 'clients', description: 'CPU time of the serializers compared with common libraries' },
   'csv-import': { directory: 'clients', description: 'Time and memory of produce for CSV, compared with JSON lines' },
   'test-cluster': {
