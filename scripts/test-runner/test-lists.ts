@@ -49,6 +49,7 @@ export const ALONE: readonly string[] = [
   'test/mirrors/compat/killed-leaders.test.ts',
   'test/cluster/degraded-states.test.ts',
   'test/cluster/faults.test.ts',
+  'test/cluster/kafka-migration.test.ts',
   'test/cluster/overload.test.ts',
   'test/cluster/real-clients.test.ts',
   'test/cluster/rolling-restart.test.ts',

@@ -1,4 +1,4 @@
-/** A redrive of 100,000 dead letters of each kind, which is killed halfway and repeated. */
+/** A redrive of each kind of dead letter, which is killed halfway and repeated. `SLUICE_DEAD_LETTERS` sets their number. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -7,7 +7,7 @@ import { numbers } from '../../harness/clients/queue-scenarios.ts';
 import { NodeProcesses } from '../../harness/sluice/node-processes.ts';
 import { ended } from '../../harness/sluice/sluice-command.ts';
 
-const RECORDS = 100_000;
+const RECORDS = Number(process.env['SLUICE_DEAD_LETTERS'] ?? 100_000);
 const PARTITIONS = 4;
 const onError = (): void => undefined;
 const broken = new Error('the database is down');
