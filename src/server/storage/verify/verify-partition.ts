@@ -31,6 +31,10 @@ export interface PartitionContext {
   /** The last broker shut down cleanly. */
   readonly cleanShutdown: boolean;
   readonly recoveryPoint: Offset;
+  /** From the checkpoint. The first segment may still have batches below it. */
+  readonly startOffset: Offset;
+  /** The recovery point if a replay of the journal will rewrite what follows it, and otherwise Infinity. */
+  readonly checkBelow: Offset;
   readonly cleanedTo?: Offset | undefined;
   readonly onBytes: (bytes: number) => void;
 }
@@ -57,10 +61,10 @@ export async function verifyPartition(
   findings: Findings,
   fileSystem: FileSystem,
 ): Promise<VerifiedLog> {
-  const { directory } = context;
+  const { directory, checkBelow } = context;
   const names = fileSystem.list(directory).flatMap(({ name, directory: nested }) => (nested ? [] : [name]));
   const bases = offsetsIn(names, LOG_SUFFIX);
-  const snapshots = new Set(offsetsIn(names, SNAPSHOT_SUFFIX));
+  const snapshots = new Set(offsetsIn(names, SNAPSHOT_SUFFIX).filter((offset) => offset <= checkBelow));
   reportUnfinishedFiles(names, directory, findings);
   checkIdentity(directory, findings, fileSystem);
   const [first = 0] = bases;
@@ -84,18 +88,23 @@ export async function verifyPartition(
   const resumeOffset = [...snapshots].findLast((offset) => offset <= context.recoveryPoint) ?? 0;
   const gaps: Gap[] = [];
   for (const [index, baseOffset] of bases.entries()) {
+    if (baseOffset >= checkBelow) {
+      log.next = Math.max(log.next, checkBelow);
+      break;
+    }
     const nextBase = bases[index + 1];
     checkSnapshot(baseOffset);
     const checkedAtStart = !context.cleanShutdown && (nextBase === undefined || nextBase > context.recoveryPoint);
     const { onBytes } = context;
     await verifySegment(
-      { directory, baseOffset, nextBase, checkedAtStart, resumeOffset, onBytes },
+      { directory, baseOffset, nextBase, checkedAtStart, resumeOffset, checkBelow, onBytes },
       log,
       findings,
       fileSystem,
     );
     const from = Math.max(log.next, baseOffset);
-    if (nextBase !== undefined && from < nextBase) gaps.push({ from, to: nextBase, checkedAtStart });
+    if (nextBase !== undefined && from < Math.min(nextBase, checkBelow))
+      gaps.push({ from, to: nextBase, checkedAtStart });
   }
   const recorded = storedGapLimits(names).at(-1);
   const mayBeCompacted = log.showsCompaction || context.cleanedTo !== undefined;
@@ -210,7 +219,7 @@ function compareProducers(
 }
 
 function checkEpochs(context: PartitionContext, log: LogProgress, findings: Findings, fileSystem: FileSystem): void {
-  const { directory, cleanShutdown, recoveryPoint } = context;
+  const { directory, cleanShutdown, recoveryPoint, startOffset, checkBelow } = context;
   const path = `${directory}/${LEADER_EPOCH_FILE}`;
   const recovery = 'remove the file, and the next startup rebuilds the epochs from the batches';
   try {
@@ -223,6 +232,8 @@ function checkEpochs(context: PartitionContext, log: LogProgress, findings: Find
     for (const { epoch, offset } of log.epochStarts) {
       // Only a flush writes the file, and recovery reads the later epochs from the batches.
       if (!cleanShutdown && offset >= recoveryPoint) continue;
+      // The file drops the epochs of deleted records.
+      if (offset < startOffset) continue;
       const known = entries.find((entry) => entry.epoch === epoch);
       // The first epoch begins at the log's start offset.
       if (known !== undefined && (known.startOffset <= offset || known === entries[0])) continue;
@@ -230,7 +241,7 @@ function checkEpochs(context: PartitionContext, log: LogProgress, findings: Find
       findings.add({ severity: 'warning', path, problem: `epoch ${epoch} begins at ${offset}, ${inFile}`, recovery });
     }
     const last = entries.at(-1);
-    if (last !== undefined && last.startOffset > log.next) {
+    if (last !== undefined && last.startOffset > log.next && log.next < checkBelow) {
       const problem = `epoch ${last.epoch} begins at ${last.startOffset}, after the end of the log at ${log.next}`;
       findings.add({ severity: 'warning', path, problem, recovery: 'the next startup removes the entry' });
     }

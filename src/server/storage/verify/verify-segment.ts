@@ -37,6 +37,8 @@ export interface SegmentContext {
    */
   readonly checkedAtStart: boolean;
   readonly resumeOffset: Offset;
+  /** The check ends at this offset, and ignores the bytes and index entries after it. */
+  readonly checkBelow: Offset;
   readonly onBytes: (bytes: number) => void;
 }
 
@@ -48,7 +50,7 @@ export async function verifySegment(
   findings: Findings,
   fileSystem: FileSystem,
 ): Promise<void> {
-  const { directory, baseOffset, checkedAtStart, resumeOffset } = context;
+  const { directory, baseOffset, checkedAtStart, resumeOffset, checkBelow } = context;
   const path = `${directory}/${offsetFileName(baseOffset, LOG_SUFFIX)}`;
   const file = fileSystem.openReadOnly(path);
   const isIncomplete = (): boolean => log.hasGaps;
@@ -66,6 +68,7 @@ export async function verifySegment(
       log.showsCompaction ||= batch.showsCompaction(cursor.bytes, cursor.at, Math.max(log.next, baseOffset));
       await followBatch(cursor, log, indexes);
       context.onBytes(cursor.size);
+      if (log.next >= checkBelow) return;
     }
     if (cursor.position < size) {
       const problem = `${size - cursor.position} bytes are not a batch`;

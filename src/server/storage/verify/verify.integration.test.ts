@@ -101,6 +101,21 @@ test('a valid directory has no findings, and its segments and batches are counte
   });
 });
 
+test('the epochs of deleted records are not missed', async () => {
+  await withDirectory(async (directory) => {
+    const manager = managerOf(directory);
+    await manager.open();
+    const log = manager.get(TOPIC)!;
+    for (const leaderEpoch of [3, 4]) {
+      const records = buildRecords({ values: ['a', 'b'], timestamp: FIRST_TIMESTAMP });
+      assert.ok(log.appender.appendAsLeader(records, { leaderEpoch, origin: 'client' }).ok);
+    }
+    log.maintenance.advanceStartOffset(log.endOffset - 1);
+    await manager.close();
+    assert.deepEqual((await verify(directory)).findings, []);
+  });
+});
+
 test('a gap between segments is reported, unless the log has recorded it', async () => {
   await withDirectory(async (directory, partition) => {
     const gaps = async () => (await verify(directory)).findings.filter(({ problem }) => /between two/.test(problem));

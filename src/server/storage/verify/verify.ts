@@ -71,7 +71,12 @@ export async function verifyDirectory(
 ): Promise<VerifySummary> {
   const findings = new Findings(listeners.onFinding);
   const isPartition = fileSystem.list(directory).some(({ name }) => name.endsWith(LOG_SUFFIX));
-  const checkpoints = isPartition ? NO_CHECKPOINTS : readCheckpoints(directory, findings, fileSystem);
+  const logDirectory = isPartition ? dirname(directory) : directory;
+  const pending = partitionsToReplay(logDirectory, fileSystem);
+  if (isPartition) for (const name of pending) if (name !== basename(directory)) pending.delete(name);
+  if (pending.size > 0) reportPendingReplay(logDirectory, pending, findings);
+  const needsCheckpoints = !isPartition || pending.size > 0;
+  const checkpoints = needsCheckpoints ? readCheckpoints(logDirectory, findings, fileSystem) : NO_CHECKPOINTS;
   const partitions = isPartition ? [directory] : partitionsIn(directory, checkpoints, findings, fileSystem);
   const cleanShutdown = !isPartition && fileSystem.exists(`${directory}/${CLEAN_SHUTDOWN_FILE}`);
   if (!isPartition) checkIdentity(directory, findings, fileSystem);
@@ -86,25 +91,26 @@ export async function verifyDirectory(
     };
     const recoveryPoint = checkpoints.get(RECOVERY_POINT_FILE)?.get(name) ?? 0;
     const cleanedTo = checkpoints.get(CLEANER_FILE)?.get(name);
+    const startOffset = checkpoints.get(START_OFFSET_FILE)?.get(name) ?? 0;
+    const checkBelow = pending.has(name) ? recoveryPoint : Number.POSITIVE_INFINITY;
     logs.set(
       name,
       await verifyPartition(
-        { directory: path, cleanShutdown, recoveryPoint, cleanedTo, onBytes },
+        { directory: path, cleanShutdown, recoveryPoint, startOffset, checkBelow, cleanedTo, onBytes },
         findings,
         fileSystem,
       ),
     );
     if (name.startsWith(METADATA_TOPIC)) verifyMetadataSnapshots(path, findings, fileSystem);
   }
-  const pending = checkJournal(isPartition ? dirname(directory) : directory, logs, findings, fileSystem);
-  compareCheckpoints(directory, checkpoints, { logs, pending }, findings);
+  if (!isPartition) compareCheckpoints(directory, checkpoints, { logs, pending }, findings);
   findings.flush();
   const sum = (count: (log: VerifiedLog) => number): number => logs.values().reduce((n, log) => n + count(log), 0);
   return {
     partitions: logs.size,
     segments: sum(({ segments }) => segments),
     batches: sum(({ batches }) => batches),
-    bytes: totalBytes,
+    bytes: doneBytes,
     findings: findings.counts,
   };
 }
@@ -181,22 +187,14 @@ function checkIdentity(directory: string, findings: Findings, fileSystem: FileSy
   }
 }
 
-/** Returns the partitions among `logs` whose latest records may be only in the journal. */
-function checkJournal(
-  directory: string,
-  logs: ReadonlyMap<string, VerifiedLog>,
-  findings: Findings,
-  fileSystem: FileSystem,
-): ReadonlySet<string> {
-  const pending = partitionsToReplay(directory, fileSystem).intersection(logs);
-  if (pending.size === 0) return pending;
+function reportPendingReplay(directory: string, pending: ReadonlySet<string>, findings: Findings): void {
   findings.add({
     severity: 'note',
     path: directory,
-    problem: `a replay of the journal is pending, so the latest records of ${formatCounted(pending.size, 'partition')} may be missing from their segments`,
-    recovery: 'the next startup restores them; start and stop the broker before another program opens this directory',
+    problem: `a replay of the journal is pending, so the records after the recovery point of ${formatCounted(pending.size, 'partition')} were not checked`,
+    recovery:
+      'the next startup restores them from the journal; start and stop the broker before you verify them, and before another program opens this directory',
   });
-  return pending;
 }
 
 function compareCheckpoints(
@@ -212,7 +210,7 @@ function compareCheckpoints(
       if (log === undefined) {
         const problem = `${name} is not in this directory`;
         findings.add({ severity: 'note', path, problem, recovery: 'the next startup removes the entry' });
-      } else if (offset > log.endOffset && !pending.has(name)) {
+      } else if (offset > log.endOffset && (file === RECOVERY_POINT_FILE || !pending.has(name))) {
         const problem = `${name} is at offset ${offset}, beyond the log end offset ${log.endOffset}`;
         const recovery = 'records were lost, or the file is out of step with the log; the next startup trusts the log';
         findings.add({ severity: file === CLEANER_FILE ? 'warning' : 'error', path, offset, problem, recovery });
