@@ -40,7 +40,7 @@ for (const [title, expected, install] of [
       }),
   ],
   ['2: logs are recovered without a replay', LOST, () => wrap(LogDirectory, 'replayJournal', async () => undefined)],
-  ['3: a truncation does not cancel the entries', RETURNED, () => wrap(LogJournal, 'cancel', () => undefined)],
+  ['3: a truncation leaves the token of its entries', RETURNED, () => wrap(LogJournal, 'removeToken', () => undefined)],
   [
     '4: a file is reused although an offline log needs it',
     LOST,

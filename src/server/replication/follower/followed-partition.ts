@@ -139,6 +139,8 @@ export class FollowedPartition {
    */
   shouldPause(nowMs: number): boolean {
     const { log } = this.partition;
+    // A fetch would report the records that are not durable as replicated.
+    if (log.isRetryingCommit) return true;
     if (log.writer?.isStalled || log.writer?.isFull) return true;
     if (!log.space.isFull || this.partition.state.inSyncReplicas.includes(this.#brokerId)) return false;
     this.#fullSinceMs ??= nowMs;

@@ -132,6 +132,26 @@ describe('a storage problem', () => {
     });
   }
 
+  it('is retried if the start offset cannot be written, and the records are reported only once they are durable', async () => {
+    const follower = await fetching({}, {});
+    const { log } = follower.partitions[0];
+    let isWritable = false;
+    log.hosting.listeners.writeStartOffset = async () => isWritable;
+    log.hosting.replaceEarlierStart();
+    await follower.respond({ 0: { records: batch(0) } });
+    const isReportedWithin = async (seconds: number): Promise<boolean> => {
+      for (let second = 0; second < seconds; second++) {
+        await follower.advance(1000);
+        if (follower.fetches.some((fetch) => fetch.includes('0@1'))) return true;
+        await follower.respond();
+      }
+      return false;
+    };
+    assert.deepEqual([await isReportedWithin(5), log.endOffset, follower.logged('error')], [false, 1, []]);
+    isWritable = true;
+    assert.deepEqual([await isReportedWithin(4), log.committableOffset], [true, 1]);
+  });
+
   it('pauses the partition while its disk is stalled', async () => {
     const follower = await fetching({}, {});
     const writer = { isStalled: true };

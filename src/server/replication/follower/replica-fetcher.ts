@@ -632,7 +632,7 @@ export class ReplicaFetcher {
     if (!this.#isFollowed(followed)) return;
     const { log } = followed.partition;
     followed.transition('probe');
-    if (log.failure === undefined && error instanceof SluiceError === false) {
+    if (log.failure === undefined && (!(error instanceof SluiceError) || error.retriable)) {
       // The problem may be temporary, for example a full disk.
       this.#backOff(followed, messageOf(error));
       return;

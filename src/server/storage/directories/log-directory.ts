@@ -3,9 +3,10 @@
  * logs offline, but no other directory. `LogManager` decides which directory a partition uses.
  */
 
+import { assert } from '../../../common/base/assert.ts';
 import { messageOf, SluiceError } from '../../../common/base/errors.ts';
 import type { DirectoryLock, FileSystem, Volume } from '../../../common/base/files/file-system.ts';
-import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { LogFields, Logger } from '../../../common/base/logging/logger.ts';
 import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import { type Offset, partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
@@ -20,7 +21,7 @@ import {
   type PartitionOffset,
   readOffsets,
 } from '../base/checkpoint-file.ts';
-import { NO_BROKER_EPOCH, takeCleanShutdown, writeCleanShutdown } from '../base/clean-shutdown.ts';
+import { CLEAN_SHUTDOWN_FILE, NO_BROKER_EPOCH, takeCleanShutdown, writeCleanShutdown } from '../base/clean-shutdown.ts';
 import { lacksKafkaFiles, setAsideFolderName } from '../base/foreign-folders.ts';
 import {
   ABORTS_FILE,
@@ -46,9 +47,11 @@ import { DirectoryNames } from '../files/directory-names.ts';
 import { DirectoryWriter, type DirectoryWriterDependencies, type WriterThreadMode } from '../files/directory-writer.ts';
 import { DiskReserve } from '../files/disk-reserve.ts';
 import { isFullDisk } from '../files/disk-space.ts';
+import { FsyncWaits } from '../files/fsync-waits.ts';
 import { routeFiles } from '../files/route-files.ts';
 import { Journal } from '../journal/journal.ts';
 import { DEFAULT_JOURNAL_LIMITS, type JournalLimits } from '../journal/journal-files.ts';
+import { partitionsWithEntries } from '../journal/read-journal.ts';
 import { replayJournal } from '../journal/replay-journal.ts';
 import { SAVING_ID_PREFIX } from '../log/dropped-tail.ts';
 import type { Log } from '../log/log.ts';
@@ -75,6 +78,7 @@ export interface DirectoryContent {
 }
 
 const MAX_FORMER_IDS = 32;
+const MAX_LOGGED_NAMES = 20;
 export const METADATA_LOG = '__cluster_metadata-0';
 
 export class LogDirectory {
@@ -125,6 +129,7 @@ export class LogDirectory {
   readonly writer: DirectoryWriter;
   readonly names: DirectoryNames;
   readonly journal: Journal;
+  readonly fsyncWaits = new FsyncWaits();
   /** The I/O errors of the logs whose records startup could not restore from the journal, by partition name. */
   replayFailures: ReadonlyMap<string, unknown> = new Map();
   /** Undefined if there are no file threads. */
@@ -184,7 +189,13 @@ export class LogDirectory {
       { path, mode, isAlone, files, onHang: (error) => this.#giveUp(error) },
       { ...dependencies, logger: this.#logger },
     );
-    this.reserve = new DiskReserve(path, { ...dependencies, logger: this.#logger, writer: this.writer, files });
+    this.reserve = new DiskReserve(path, {
+      ...dependencies,
+      logger: this.#logger,
+      writer: this.writer,
+      files,
+      offlineCount: () => this.unloaded.size,
+    });
     this.names = new DirectoryNames(path, this.#fileSystem);
     this.journal = new Journal(path, options.journalLimits ?? DEFAULT_JOURNAL_LIMITS, {
       ...dependencies,
@@ -311,6 +322,7 @@ export class LogDirectory {
 
   /** Removes the clean-shutdown marker and lists the directory. `isInMetadata` tells whether this broker has a partition. Throws the I/O error. */
   readContent(isInMetadata: (partition: TopicPartition) => boolean): DirectoryContent {
+    if (this.#fileSystem.exists(`${this.path}/${CLEAN_SHUTDOWN_FILE}`)) this.#warnOfOutdatedJournal();
     const brokerEpoch = takeCleanShutdown(this.path, this.#fileSystem);
     this.wasCleanShutdown = brokerEpoch !== undefined;
     this.previousBrokerEpoch = brokerEpoch ?? NO_BROKER_EPOCH;
@@ -358,8 +370,24 @@ export class LogDirectory {
     return { ...checkpoints, live: live.filter(({ name }) => !this.#foreignFolders.has(name)), deleted, futures };
   }
 
+  #warnOfOutdatedJournal(): void {
+    const warn = (fields: LogFields): void =>
+      this.#logger.warn('Deleting an outdated journal; acknowledged records may be lost', {
+        ...fields,
+        remedy:
+          'Kafka or a version without a journal has used this directory after a crash. If that was a power failure, restore the last records before it from another source.',
+      });
+    try {
+      const names = partitionsWithEntries(this.path, this.#fileSystem);
+      if (names.size > 0) warn({ logs: names.size, names: [...names].slice(0, MAX_LOGGED_NAMES).join(', ') });
+    } catch (error) {
+      warn({ error: messageOf(error) });
+    }
+  }
+
   /** Call after `readContent`, before anything opens or renames a log. Rejects only if file descriptors run out. */
   async replayJournal(): Promise<void> {
+    assert(this.logCount === 0, 'the journal is replayed before any log is loaded');
     try {
       this.replayFailures = await replayJournal(this.path, {
         fileSystem: this.#fileSystem,

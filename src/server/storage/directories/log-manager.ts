@@ -514,6 +514,7 @@ export class LogManager {
       ...this.#shared,
       diskSpace: directory?.reserve,
       writer: directory?.writer,
+      fsyncWaits: directory?.fsyncWaits,
       parentNames: directory?.names,
       waitingTails: this.#waitingTails,
     };
@@ -808,6 +809,7 @@ export class LogManager {
       failure: directory.failure,
       isFull: directory.reserve.isFull,
       isStalled: directory.writer.isStalled,
+      fsyncWaits: directory.fsyncWaits,
       logs: [...directory.logs.values()],
       unopened: directory.unopened,
       futures: this.#moves.into(directory),

@@ -38,6 +38,8 @@ interface DiskReserveDependencies {
   readonly logger: Logger;
   readonly writer?: Pick<DirectoryWriter, 'afterRound'>;
   readonly files?: DirectoryFiles | undefined;
+  /** How many partitions in the directory are offline until the next startup. */
+  readonly offlineCount?: () => number;
 }
 
 export class DiskReserve implements DiskSpace {
@@ -48,6 +50,7 @@ export class DiskReserve implements DiskSpace {
   readonly #logger: Logger;
   readonly #writer: DiskReserveDependencies['writer'];
   readonly #files: DirectoryFiles | undefined;
+  readonly #offlineCount: DiskReserveDependencies['offlineCount'];
   /** Whether an attempt to create the reserve file is in progress. */
   #isReserving = false;
   #isFull = false;
@@ -68,6 +71,7 @@ export class DiskReserve implements DiskSpace {
     this.#logger = dependencies.logger;
     this.#writer = dependencies.writer;
     this.#files = dependencies.files;
+    this.#offlineCount = dependencies.offlineCount;
   }
 
   /** Call at startup, before the first write. Does not create a missing reserve: `check` does that later. */
@@ -109,7 +113,13 @@ export class DiskReserve implements DiskSpace {
   readonly #noteIfFree = (hasSpace: boolean): void => {
     if (!hasSpace || !this.#isFull) return;
     this.#isFull = false;
-    this.#logger.info('The disk has free space again; accepting records');
+    const offline = this.#offlineCount?.() ?? 0;
+    if (offline === 0) this.#logger.info('The disk has free space again; accepting records');
+    else
+      this.#logger.warn('The disk has free space again, but some partitions are still offline', {
+        offline,
+        remedy: 'Restart the broker.',
+      });
   };
 
   readonly #noteIfFull = (hasSpace: boolean): void => {

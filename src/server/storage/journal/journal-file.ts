@@ -1,3 +1,4 @@
+import { assert } from '../../../common/base/assert.ts';
 import type { FileHandle, FileSystem } from '../../../common/base/files/file-system.ts';
 import type { DiskSpace } from '../files/disk-space.ts';
 import { BLOCK_BYTES, COMMIT_HEADER_BYTES, finishCommit } from './journal-format.ts';
@@ -59,8 +60,10 @@ export class JournalFile {
 
   /** Appends the entries that end at `length`, durably. Needs `commit` until it settles. Rejects with the I/O error. */
   commit(commit: Buffer, length: number): Promise<void> {
-    const blocks = finishCommit(commit, length, this.#round!);
+    assert(this.#round !== undefined, 'a commit belongs to a round');
+    const blocks = finishCommit(commit, length, this.#round);
     const position = this.#position;
+    assert(position + blocks.length <= this.maxBytes, 'a commit fits into its file');
     this.#position += blocks.length;
     return this.#write(blocks, position);
   }

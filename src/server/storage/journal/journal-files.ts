@@ -6,6 +6,7 @@
  * The first writable file gets the commits, while the other is filled with zeros, so that a commit changes no file metadata. Both grow
  * with the load. One background task does everything but the commits.
  */
+import { assert } from '../../../common/base/assert.ts';
 import type { Clock, Timer } from '../../../common/base/clock.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { FileSystem } from '../../../common/base/files/file-system.ts';
@@ -84,6 +85,7 @@ export class JournalFiles {
 
   /** Resolves with whether the entries that end at `length` are durable. */
   async commit(file: JournalFile, commit: Buffer, length: number): Promise<boolean> {
+    assert(file === this.#writable[0], 'a sealed or failed file gets no commits');
     file.firstEntryMs ??= this.#dependencies.clock.monotonicMs();
     try {
       await file.commit(commit, length);
@@ -176,6 +178,7 @@ export class JournalFiles {
   }
 
   async #beginRound(file: JournalFile): Promise<void> {
+    assert(this.#sealed.has(file) && !file.isWornOut, 'only a sealed file without failed writes begins a round');
     await file.beginRound(newRound(this.#rounds++, this.#dependencies.random));
     this.#sealed.delete(file);
     this.#writable.push(file);
@@ -229,6 +232,7 @@ export class JournalFiles {
   }
 
   async #delete(file: JournalFile): Promise<void> {
+    assert(this.#sealed.has(file) || this.#isStopped, 'a file that still gets commits is not deleted');
     await file.close();
     await this.#dependencies.fileSystem.removeAsync(file.path);
     await this.#dependencies.names.sync();

@@ -47,6 +47,7 @@ describe('a commit', () => {
     const sendToAll = () => world.run(Promise.all(logs.map((log) => world.send(log, 'second'))));
     assert.deepEqual(await world.syncsOf(sendToAll), ['sluice-journal-a']);
     assert.deepEqual([logs[0].committableOffset, logs[0].recoveryPoint], [2, 0]);
+    assert.equal(world.manager.directories()[0].fsyncWaits.count, 2 * logs.length);
     await world.losePowerAndStart();
     for (const topic of topics) assert.deepEqual(world.values(topic), ['first', 'second']);
   });
@@ -388,6 +389,11 @@ describe('replay', () => {
     world.disk.fault = failing('write', /t-0.*\.log/, 'ENOSPC');
     await world.start();
     assert.deepEqual([[...world.manager.offlineLogs.keys()], world.journalPaths()], [['t-0'], [FIRST_FILE]]);
+    assert.match(world.problems[0].remedy, /^Free up space on the disk, then restart the broker/);
+    world.manager.noteFull('/a');
+    await world.settle(2000);
+    await world.write(world.log('other'), 'dropped too');
+    assert.equal(world.problems.at(-1).message, 'The disk has free space again, but some partitions are still offline');
     const other = world.log('other');
     other.updateHighWatermark(0);
     other.truncateTo(1);
@@ -401,6 +407,10 @@ describe('replay', () => {
     const { world, crash } = await journaled(['second']);
     writeCleanShutdown('/a', 1, crash());
     await world.start();
+    assert.deepEqual(
+      world.problems.map(({ message, names }) => [message, names]),
+      [['Deleting an outdated journal; acknowledged records may be lost', 't-0']],
+    );
     await world.losePowerAndStart();
     assert.deepEqual([world.values(), world.journalPaths()], [['first'], []]);
   });
@@ -412,17 +422,28 @@ describe('replay', () => {
     assert.deepEqual([world.values(), world.journalPaths()], [['first'], []]);
   });
 
-  test('is announced by the verification, which does not report the records as lost', async () => {
-    const { world, crash } = await journaled(['second']);
-    await world.settle(6000);
-    const findings = [];
-    await world.run(verifyDirectory('/a', { onFinding: (finding) => findings.push(finding) }, crash()));
-    assert.deepEqual(
-      findings.filter(({ severity }) => severity !== 'note'),
-      [],
-    );
-    assert.match(findings.at(-1).problem, /a replay of the journal is pending.* 1 partition /);
-  });
+  for (const path of ['/a', '/a/t-0']) {
+    test(`is announced first by the verification of ${path}, which checks only below the recovery point`, async () => {
+      const { world, log, crash, durableBytes } = await journaled([]);
+      await world.run(world.manager.close());
+      await world.start();
+      await world.write(await world.journaledLog(), 'second');
+      await world.settle(6000);
+      const fileSystem = crash();
+      const problemsAfter = async (bytes: Buffer, position: number) => {
+        fileSystem.openExisting(SEGMENT).writeSync([bytes], position);
+        const findings = [];
+        await world.run(verifyDirectory(path, { onFinding: (finding) => findings.push(finding) }, fileSystem));
+        assert.match(findings[0].problem, /a replay of the journal is pending.* 1 partition were not checked/);
+        return findings.filter(({ severity }) => severity !== 'note').map(({ problem }) => problem);
+      };
+      // The file has kept its size, but not its bytes.
+      assert.deepEqual(await problemsAfter(Buffer.alloc(log.size), durableBytes), []);
+      assert.deepEqual(await problemsAfter(Buffer.from('?'), durableBytes - 2), [
+        'the batch does not match its checksum',
+      ]);
+    });
+  }
 });
 
 test('logs that are created together share the fsync of their log directory', async () => {

@@ -42,7 +42,12 @@ export function journalPaths(directory: string, fileSystem: FileSystem): string[
 
 /** The partitions to which the next startup will write records from the journal. Throws the I/O error. */
 export function partitionsToReplay(directory: string, fileSystem: FileSystem): Set<string> {
-  if (fileSystem.exists(`${directory}/${CLEAN_SHUTDOWN_FILE}`)) return new Set();
+  const isOutdated = fileSystem.exists(`${directory}/${CLEAN_SHUTDOWN_FILE}`);
+  return isOutdated ? new Set() : partitionsWithEntries(directory, fileSystem);
+}
+
+/** Ignores the entries that were cancelled, and those of deleted logs. Throws the I/O error. */
+export function partitionsWithEntries(directory: string, fileSystem: FileSystem): Set<string> {
   const logIds = new Set<string>();
   for (const { entries } of readJournal(directory, fileSystem)) for (const { logId } of entries) logIds.add(logId);
   const applicable = logIds.values().filter((logId) => fileSystem.exists(`${directory}/${logId}`));

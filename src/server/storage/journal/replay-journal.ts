@@ -2,7 +2,7 @@
  * After a crash, writes the journal's batches back to their segments, fsyncs those, and deletes the journal. Log recovery then finds
  * the files as if the broker had been killed without a power failure. Replay can be repeated, so a crash during it is harmless.
  */
-import { messageOf, systemErrorCode } from '../../../common/base/errors.ts';
+import { messageOf, SluiceError, systemErrorCode } from '../../../common/base/errors.ts';
 import type { FileHandle, FileSystem, Volume } from '../../../common/base/files/file-system.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { mark } from '../../../common/base/marks.ts';
@@ -221,5 +221,13 @@ async function attempt(target: Target, work: () => Promise<void>): Promise<void>
 
 function noteFailure(target: Target, error: unknown): void {
   if (systemErrorCode(error) === undefined || isOutOfDescriptors(error)) throw error;
-  target.failure = error;
+  target.failure = isFullDisk(error) ? noSpaceToReplay(error) : error;
+}
+
+function noSpaceToReplay(cause: unknown): SluiceError {
+  return new SluiceError('STORAGE_FAILED', `the disk was too full to replay the journal: ${messageOf(cause)}`, {
+    remedy:
+      'Free up space on the disk, then restart the broker. The journal keeps the latest records until then, so do not delete its files.',
+    cause,
+  });
 }

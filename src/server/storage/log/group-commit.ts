@@ -10,7 +10,7 @@ import type { LogHealth } from './log-health.ts';
 import type { LogJournal } from './log-journal.ts';
 import type { StagedWrites } from './staged-writes.ts';
 
-interface CommitParts extends Uses<'clock' | 'offsets'> {
+interface CommitParts extends Uses<'clock' | 'offsets' | 'fsyncWaits'> {
   readonly health: LogHealth;
   readonly staged: StagedWrites;
   readonly journal: LogJournal;
@@ -26,6 +26,7 @@ export class GroupCommit {
   readonly #commits = new SharedTask((begin) => this.#commit(begin));
   /** The end of the log at the last commit that flush.messages required. */
   #requestedTo: Offset = 0;
+  #hasFailed = false;
   #isRetryScheduled = false;
   /** After a move, the group commit of the log that has replaced this one and writes its staged batches. */
   #successor: GroupCommit | undefined;
@@ -38,6 +39,11 @@ export class GroupCommit {
   get committableOffset(): Offset {
     const { durableEnd, end } = this.#log.offsets;
     return this.#requestedTo > durableEnd ? durableEnd : end;
+  }
+
+  /** Whether records that must be durable are waiting for the retry of a failed commit. */
+  get isRetrying(): boolean {
+    return this.#hasFailed && this.#requestedTo > this.#log.offsets.durableEnd;
   }
 
   /** Resolves when all commits requested so far have ended. Undefined if none is pending. */
@@ -97,20 +103,27 @@ export class GroupCommit {
     this.#successor === undefined ? this.#commits.run() : this.#successor.#commitWritten();
 
   async #commit(begin: () => void): Promise<void> {
-    const { journal, durability, clock, offsets, health } = this.#log;
+    const { journal, durability, clock, offsets, health, fsyncWaits } = this.#log;
     if (offsets.durableEnd >= offsets.end && health.isUsable) return begin();
+    const startMs = clock.monotonicMs();
     const committed = journal.commit(begin);
     if (committed === undefined) await new Promise<void>((resolve) => clock.afterTurn(resolve));
-    else if (await committed) return;
-    journal.createTokenIfMissing();
-    await durability.syncBatches(begin);
+    if (committed === undefined || !(await committed)) {
+      journal.createTokenIfMissing();
+      await durability.syncBatches(begin);
+    }
+    fsyncWaits?.record(startMs, clock.monotonicMs());
   }
 
-  readonly #onCommitted = (): void => this.#log.pendingWrites().listener?.onFlushed?.();
+  readonly #onCommitted = (): void => {
+    this.#hasFailed = false;
+    this.#log.pendingWrites().listener?.onFlushed?.();
+  };
 
   /** Retries the commit, because consumers are waiting for it and there may be no further append to trigger it. */
   readonly #onFailed = (): void => {
     const { staged, health, clock, durability } = this.#log;
+    this.#hasFailed = true;
     this.forgetBeyond(staged.end);
     if (this.#isRetryScheduled || !health.isOnline) return;
     this.#isRetryScheduled = true;

@@ -11,6 +11,7 @@ import type { LogConfig } from '../base/log-config.ts';
 import type { DirectoryNames } from '../files/directory-names.ts';
 import type { DirectoryWriter } from '../files/directory-writer.ts';
 import type { DiskSpace } from '../files/disk-space.ts';
+import type { FsyncWaits } from '../files/fsync-waits.ts';
 import type { MissedBatches } from '../producers/missed-batches.ts';
 import type { ProducerStates } from '../producers/producer-state.ts';
 import type { SnapshotFiles } from '../producers/snapshot-files.ts';
@@ -45,6 +46,7 @@ export interface LogDependencies extends StorageDependencies {
   readonly diskSpace?: DiskSpace;
   /** The writer of the log's directory. If undefined, all writes run on the event loop. */
   readonly writer?: DirectoryWriter;
+  readonly fsyncWaits?: FsyncWaits;
   /** The names in the log directory. The log creates its own if undefined. */
   readonly parentNames?: DirectoryNames;
   /** Shared by all logs of a broker, which take turns to save their dropped tails. */

@@ -8,6 +8,7 @@
  *
  * A token that an earlier process has left is unused, because replay has deleted its entries.
  */
+import { assert } from '../../../common/base/assert.ts';
 import { systemErrorCode } from '../../../common/base/errors.ts';
 import { JOURNAL_TOKEN_PREFIX } from '../base/log-files.ts';
 import type { Journal } from '../journal/journal.ts';
@@ -31,6 +32,8 @@ export interface JournalToken {
   readonly fileName: string;
   readonly logId: string;
   state: 'unused' | 'used' | 'cancelled';
+  /** How many truncations the log had at the token's first entry. */
+  truncations: number | undefined;
 }
 
 const TOKEN_BYTES = 8;
@@ -50,7 +53,7 @@ export class LogJournal implements JournaledLog {
   }
 
   #unusedToken(fileName: string): JournalToken {
-    return { fileName, logId: `${this.name}/${fileName}`, state: 'unused' };
+    return { fileName, logId: `${this.name}/${fileName}`, state: 'unused', truncations: undefined };
   }
 
   get name(): string {
@@ -81,7 +84,7 @@ export class LogJournal implements JournaledLog {
     let end: LogEnd;
     const committed = this.#journal.commit(this, () => {
       end = currentEnd(this.#log);
-      this.#token!.state = 'used';
+      this.#noteEntry(end);
       onBegin();
     });
     return committed.then((isDurable) => {
@@ -92,10 +95,20 @@ export class LogJournal implements JournaledLog {
     });
   }
 
+  #noteEntry({ truncations }: LogEnd): void {
+    const token = this.#token;
+    assert(token !== undefined && token.state !== 'cancelled', 'an entry has a valid token');
+    token.truncations ??= truncations;
+    assert(token.truncations === truncations, 'a truncation cancels the entries before it');
+    assert(this.#durableEnd!.offset <= this.#log.offsets.durableEnd, 'there is no gap before an entry');
+    token.state = 'used';
+  }
+
   /** Everything before `end` is in the journal or in an fsynced segment. */
   noteDurable(end: LogEnd): void {
     const { offsets } = this.#log;
     if (end.truncations !== offsets.truncations || end.offset < offsets.durableEnd) return;
+    assert(end.offset <= offsets.end, 'only written records are durable');
     offsets.durableTo(end.offset);
     this.#durableEnd = end;
   }
@@ -167,8 +180,9 @@ export class LogJournal implements JournaledLog {
   }
 
   /** Throws the I/O error. */
-  removeToken({ fileName }: JournalToken): void {
+  removeToken({ fileName, state }: JournalToken): void {
     const { fileSystem, partitionDirectory, health } = this.#log;
+    assert(state === 'cancelled', 'a token that still gets entries is not removed');
     if (!health.isOnline) throw health.unusableError();
     fileSystem.remove(`${partitionDirectory.path}/${fileName}`);
     partitionDirectory.noteChange();

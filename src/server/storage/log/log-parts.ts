@@ -126,6 +126,7 @@ function createContext(options: LogOptions, fileNames: readonly string[], depend
     diskSpace,
     writer,
     waitingTails,
+    fsyncWaits: dependencies.fsyncWaits,
     topic,
     partition,
     name: partitionName(topic, partition),

@@ -167,6 +167,11 @@ export class Log {
     return this.#parts.commits.committableOffset;
   }
 
+  /** Whether written records are not durable as flush.messages requires, because their commit has failed and is being retried. */
+  get isRetryingCommit(): boolean {
+    return this.#parts.commits.isRetrying;
+  }
+
   /** Everything below this offset is durable without the journal. */
   get recoveryPoint(): Offset {
     return this.#parts.offsets.recoveryPoint;
