@@ -15,8 +15,8 @@ export interface OutputSource {
 
 /** A consumer whose offsets must not pass a failed `write` that nobody else would notice. */
 export interface OutputConsumer {
-  /** Undefined unless a record is in progress. A list of one, so that a `write` usually allocates nothing. */
-  dependentsOfWrite(): readonly [OutputDependent] | undefined;
+  /** Undefined unless a record is in progress. */
+  dependentOfWrite(): OutputDependent | undefined;
 }
 
 /** The work of a consumer that a written record may be the output of. */
@@ -38,22 +38,22 @@ export class PendingOutput {
   }
 
   /** The work for which a record that is written now may be output. */
-  dependents(): readonly OutputDependent[] | undefined {
-    let found: readonly OutputDependent[] | undefined;
+  dependent(): OutputDependent | undefined {
+    let found: OutputDependent | undefined;
     for (const consumer of this.#consumers) {
-      const one = consumer.dependentsOfWrite();
-      if (one !== undefined) found = found?.concat(one) ?? one;
+      const next = consumer.dependentOfWrite();
+      if (next !== undefined) found = found === undefined ? next : allDependents([found, next]);
     }
     return found;
   }
 
-  onWriteFailed(error: SluiceError, dependents: Iterable<OutputDependent>): void {
+  onWriteFailed(error: SluiceError, dependent: OutputDependent | undefined): void {
     this.#writeFailures.add(error);
-    for (const each of dependents) each.onWriteFailed(error);
+    dependent?.onWriteFailed(error);
   }
 
   /** Whether a `write` without a callback has failed with this very error. */
-  isWriteFailure(error: unknown): boolean {
+  isWriteFailure(error: unknown): error is SluiceError {
     return this.#writeFailures.has(error as SluiceError);
   }
 
@@ -69,4 +69,12 @@ export class PendingOutput {
     const pending = [...this.sources].filter((source) => source.isPending());
     await Promise.all(pending.map((source) => source.whenSettled(options)));
   }
+}
+
+export function allDependents(dependents: readonly (OutputDependent | undefined)[] = []): OutputDependent {
+  return {
+    onWriteFailed(error) {
+      for (const each of new Set(dependents)) each?.onWriteFailed(error);
+    },
+  };
 }

@@ -156,7 +156,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     const mustExist = until === 'end';
     this.#initial = new InitialPartitions(cluster, { groupId: group?.groupId, createTopics, mustExist });
     const stop = (error: SluiceError): void => this.#fail(error);
-    this.failedWrites = new FailedWrites({ output: cluster.output, delivery: this.#delivery, stop });
+    this.failedWrites = new FailedWrites({ output: cluster.output, log: cluster.log, delivery: this.#delivery, stop });
     this.#offsetManager = new OffsetManager(cluster, this.#options, {
       link: this.#link,
       assigned: this.#assigned,

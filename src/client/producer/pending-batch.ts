@@ -66,8 +66,8 @@ export class PendingBatch {
   outcome: BatchOutcome | undefined;
   /** Number of records without a callback. `flush` reports their failure. */
   unreported = 0;
-  /** The `dependents` of those records, by index. */
-  #dependents: (readonly OutputDependent[] | undefined)[] | undefined;
+  /** The `dependent` of each such record, by index. */
+  dependents: (OutputDependent | undefined)[] | undefined;
   /** The unit of the last record. */
   lastUnit: RecordUnit | undefined;
   /** The units by the index of their first record. Created for the first one. */
@@ -135,15 +135,11 @@ export class PendingBatch {
   }
 
   /** Counts a record without a callback. */
-  addUnreported(index: number, dependents: readonly OutputDependent[] | undefined): void {
+  addUnreported(index: number, dependent: OutputDependent | undefined): void {
     this.unreported++;
-    if (dependents === undefined) return;
-    this.#dependents ??= [];
-    this.#dependents[index] = dependents;
-  }
-
-  dependents(): Set<OutputDependent> {
-    return new Set(this.#dependents?.flatMap((each) => each ?? []));
+    if (dependent === undefined) return;
+    this.dependents ??= [];
+    this.dependents[index] = dependent;
   }
 
   /** Calls the listener when the batch is settled. It must not throw. */
@@ -179,7 +175,7 @@ export class PendingBatch {
     }
     this.#writer = kept;
     this.#listeners = listeners;
-    this.#dependents &&= Array.from(this.#dependents).filter((_, index) => !withdrawn.has(index));
+    this.dependents &&= Array.from(this.dependents).filter((_, index) => !withdrawn.has(index));
     this.#recordCount = kept.count;
     this.#withdrawn = undefined;
   }
@@ -303,7 +299,7 @@ export class PendingBatch {
       const partIndex = part.append(cursor.exactTimestamp, key, value, headers);
       if (units[index] !== part.lastUnit) part.beginUnit(units[index], partIndex);
       const listener = this.#listeners?.[index];
-      if (listener === undefined) part.addUnreported(partIndex, this.#dependents?.[index]);
+      if (listener === undefined) part.addUnreported(partIndex, this.dependents?.[index]);
       else part.onSettled(partIndex, listener);
     }
     for (const part of parts) {

@@ -15,7 +15,7 @@ import { Contact, type Stall } from '../base/contact.ts';
 import { aborted, asSluiceError, clientClosed, mayRetry, permanentBrokerError } from '../base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicInfo } from '../cluster/metadata-cache.ts';
-import type { OutputDependent } from '../cluster/pending-output.ts';
+import { allDependents, type OutputDependent } from '../cluster/pending-output.ts';
 import { BatchBuffers } from './batch-buffers.ts';
 import { type ProducerOptions, type ResolvedProducerOptions, resolveProducerOptions } from './options.ts';
 import { PartitionQueue } from './partition-queue.ts';
@@ -206,8 +206,8 @@ export class ProducerCore implements AsyncDisposable {
   }
 
   /** Keeps the error of a record that was written without a callback, for `flush` and `takeWriteFailure`. */
-  reportWriteFailure(error: SluiceError, dependents: Iterable<OutputDependent> = []): void {
-    this.#cluster.output.onWriteFailed(error, dependents);
+  reportWriteFailure(error: SluiceError, dependent?: OutputDependent): void {
+    this.#cluster.output.onWriteFailed(error, dependent);
     for (const flush of this.#waitingFlushes) flush.failure ??= error;
     this.#failureForFlush ??= error;
     this.#failureForWrite ??= error;
@@ -460,7 +460,7 @@ export class ProducerCore implements AsyncDisposable {
     );
     batch.reservedBytes += bytes;
     if (record.unit !== batch.lastUnit) batch.beginUnit(record.unit, recordIndex);
-    if (callback === undefined) batch.addUnreported(recordIndex, record.dependents);
+    if (callback === undefined) batch.addUnreported(recordIndex, record.dependent);
     else
       batch.onSettled(recordIndex, (outcome, index) =>
         settle(callback, outcome, { topic: record.topic, partition, index, timestamp }),
@@ -592,7 +592,7 @@ export class ProducerCore implements AsyncDisposable {
   #failUnrouted({ record, callback }: UnroutedRecord, error: SluiceError): void {
     this.#failedRecords++;
     this.#transactions?.onFailure(error);
-    if (callback === undefined) this.reportWriteFailure(error, record.dependents);
+    if (callback === undefined) this.reportWriteFailure(error, record.dependent);
     else callSafely(callback, error, undefined);
   }
 
@@ -602,7 +602,7 @@ export class ProducerCore implements AsyncDisposable {
     } else {
       this.#failedRecords += batch.count;
       this.#transactions?.onFailure(outcome.error);
-      if (batch.unreported > 0) this.reportWriteFailure(outcome.error, batch.dependents());
+      if (batch.unreported > 0) this.reportWriteFailure(outcome.error, allDependents(batch.dependents));
     }
     this.#buffer.release(batch.reservedBytes);
   }

@@ -22,7 +22,7 @@ export interface ProducerRecord {
   /** Default: the broker accepts or rejects this record independently of others. */
   readonly unit?: RecordUnit;
   /** For a `write` without a callback: who must learn of its failure. */
-  readonly dependents?: readonly OutputDependent[];
+  readonly dependent?: OutputDependent;
 }
 
 /**
@@ -113,7 +113,7 @@ export function copyRecord(record: ProducerRecord): ProducerRecord {
     headers: record.headers?.map((header) => ({ key: header?.key, value: copyIfBytes(header?.value) })),
     timestamp: record.timestamp,
     unit: record.unit,
-    dependents: record.dependents,
+    dependent: record.dependent,
   };
 }
 

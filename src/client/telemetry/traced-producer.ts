@@ -35,9 +35,9 @@ export function tracedProducer(producer: ProducerCore, clientId: string | undefi
     }
   };
   const reportFailure =
-    ({ dependents }: ProducerRecord): DeliveryCallback =>
+    ({ dependent }: ProducerRecord): DeliveryCallback =>
     (error) => {
-      if (error !== undefined) producer.reportWriteFailure(error, dependents);
+      if (error !== undefined) producer.reportWriteFailure(error, dependent);
     };
   return {
     deliver: (record, callback, call) => inSpan(record, callback, (each, done) => producer.deliver(each, done, call)),

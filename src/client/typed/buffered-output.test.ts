@@ -217,11 +217,12 @@ test('no commit passes a failed write until every call that was running has fail
 for (const outcome of ['resolve', 'reject']) {
   test(`a failed write ends the loop if another call that was running goes on to ${outcome} without its error`, async () => {
     const other = Promise.withResolvers();
-    const { world, loop, consumer, receive } = await failDuring(() => other.promise);
+    const { world, loop, consumer, receive, warnings } = await failDuring(() => other.promise);
     other[outcome](new Error('unrelated'));
     await receive();
     await world.timeOf(consumer.close());
     assert.deepEqual([loop.status, world.committed(0), world.committed(1)], ['INVALID_RECORD', 0, 0]);
+    assert.match(warnings.join(), /await send instead of write and flush/);
   });
 }
 

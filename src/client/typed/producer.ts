@@ -281,34 +281,30 @@ export class Producer<K, V> implements AsyncDisposable {
     if (callback !== undefined && callback !== null) return this.#writeOrDefer(record, callback);
     const failure = this.#producer.takeWriteFailure();
     if (failure !== undefined) throw failure;
-    return this.#writeOrDefer(record, undefined, this.#cluster.output.dependents());
+    return this.#writeOrDefer(record, undefined, this.#cluster.output.dependent());
   }
 
   #writeOrDefer(
     record: OutgoingRecord<K, V>,
     callback: DeliveryCallback | undefined,
-    dependents?: readonly OutputDependent[],
+    dependent?: OutputDependent,
   ): boolean {
     if (callback !== undefined && callback !== null && typeof callback !== 'function')
       checked('callback', callback, aFunction);
-    if (this.#mayPass(record)) return this.#write(record, callback, dependents);
+    if (this.#mayPass(record)) return this.#write(record, callback, dependent);
     const fail = (error: SluiceError): void => {
       // Unlike an error thrown by `write`, the application cannot catch this one.
       if (this.#isTransactional) this.#producer.transactions.onFailure(error);
-      if (callback === undefined || callback === null) this.#producer.reportWriteFailure(error, dependents);
+      if (callback === undefined || callback === null) this.#producer.reportWriteFailure(error, dependent);
       else queueMicrotask(() => callback(error, undefined));
     };
-    this.#defer([record], ([copy]) => void this.#write(copy!, callback, dependents), fail);
+    this.#defer([record], ([copy]) => void this.#write(copy!, callback, dependent), fail);
     return false;
   }
 
-  #write(
-    record: OutgoingRecord<K, V>,
-    callback: DeliveryCallback | undefined,
-    dependents?: readonly OutputDependent[],
-  ): boolean {
+  #write(record: OutgoingRecord<K, V>, callback: DeliveryCallback | undefined, dependent?: OutputDependent): boolean {
     if (callback === undefined || callback === null)
-      return this.#sink().write(this.#serialize(record, undefined, dependents));
+      return this.#sink().write(this.#serialize(record, undefined, dependent));
     return this.#sink().write(this.#serialize(record), (error, receipt) =>
       callback(error, receipt === undefined ? undefined : toReceipt(receipt)),
     );
@@ -492,11 +488,7 @@ export class Producer<K, V> implements AsyncDisposable {
     await this.close();
   }
 
-  #serialize(
-    record: OutgoingRecord<K, V>,
-    defaultTimestamp?: Timestamp,
-    dependents?: readonly OutputDependent[],
-  ): InnerRecord {
+  #serialize(record: OutgoingRecord<K, V>, defaultTimestamp?: Timestamp, dependent?: OutputDependent): InnerRecord {
     const { topic, partition, headers: given, timestamp = defaultTimestamp } = checkedRecord(record);
     let headers = given === undefined || given === null ? undefined : headerList(given);
     if (this.#schemas !== undefined) {
@@ -511,7 +503,7 @@ export class Producer<K, V> implements AsyncDisposable {
       value: record.value === undefined ? (undefined as never) : serialized(this.#value, record.value, topic, 'value'),
       headers,
       timestamp: this.#exactTimestamp(record, toEpochMs(timestamp)),
-      dependents,
+      dependent,
     };
   }
 

@@ -6,6 +6,7 @@
  * Calls are numbered, so that a `write` costs the same at any concurrency.
  */
 import type { SluiceError } from '../../../common/base/errors.ts';
+import type { ClientLog } from '../../base/client-log.ts';
 import { errorChain } from '../../base/describe-error.ts';
 import type { OutputConsumer, OutputDependent, PendingOutput } from '../../cluster/pending-output.ts';
 import type { RecordDelivery } from '../delivery/record-delivery.ts';
@@ -14,17 +15,29 @@ import type { HandledRecord } from '../handlers/handled-records.ts';
 interface FailedWritesParts {
   readonly output: PendingOutput;
   readonly delivery: Pick<RecordDelivery<unknown>, 'hasRecordInProgress' | 'handled'>;
+  readonly log: ClientLog;
   readonly stop: (error: SluiceError) => void;
 }
+
+interface Undecided {
+  readonly error: SluiceError;
+  /** Whether other calls were running too. */
+  readonly isShared: boolean;
+}
+
+const SHARED_WRITE_WARNING =
+  'a consumer stops because a write failed that any of several concurrent handler calls may have made. To retry or dead-letter only the record concerned, await send instead of write and flush.';
 
 export class FailedWrites implements OutputConsumer {
   readonly #parts: FailedWritesParts;
   #lastCall = 0;
   #runningCalls = 0;
   /** Shared by the writes until a call starts or ends. */
-  #dependents: readonly [OutputDependent] | undefined;
-  /** The running calls that have to fail, each with the first failure of a write that was made during it. */
-  readonly #undecided = new Map<HandledRecord, SluiceError>();
+  #dependent: OutputDependent | undefined;
+  /** The running calls that have to fail, because a write that was made during them has failed. */
+  readonly #undecided = new Map<HandledRecord, Undecided>();
+  /** The errors of writes that were made during calls. */
+  readonly #errors = new WeakSet<SluiceError>();
   #fatal: SluiceError | undefined;
 
   constructor(parts: FailedWritesParts) {
@@ -33,41 +46,61 @@ export class FailedWrites implements OutputConsumer {
 
   /** While this is set, a commit could pass a record whose output is lost. */
   get failure(): SluiceError | undefined {
-    return this.#fatal ?? this.#undecided.values().next().value;
+    return this.#fatal ?? this.#undecided.values().next().value?.error;
   }
 
-  dependentsOfWrite(): readonly [OutputDependent] | undefined {
+  dependentOfWrite(): OutputDependent | undefined {
     if (!this.#parts.delivery.hasRecordInProgress()) return undefined;
-    this.#dependents ??= [new CallsAtWrite(this, this.#lastCall, this.#runningCalls)];
-    return this.#dependents;
+    this.#dependent ??= new CallsAtWrite(this, this.#lastCall, this.#runningCalls);
+    return this.#dependent;
   }
 
   onCallStarted(record: HandledRecord): void {
     record.runningCall = ++this.#lastCall;
     this.#runningCalls++;
-    this.#dependents = undefined;
+    this.#dependent = undefined;
   }
 
-  /** Call before the record counts as processed. `thrown` is undefined if the handler has returned. */
-  onCallEnded(record: HandledRecord, thrown?: unknown): void {
-    record.runningCall = Infinity;
-    this.#runningCalls--;
-    this.#dependents = undefined;
-    const failure = this.#undecided.size === 0 ? undefined : this.#undecided.get(record);
-    if (failure === undefined) return;
-    this.#undecided.delete(record);
+  /** Call before the record counts as processed. */
+  onCallReturned(record: HandledRecord): void {
+    const undecided = this.#endCall(record);
+    if (undecided !== undefined) this.#stop(undecided);
+  }
+
+  /** Returns whether the call has failed with the error of a write that another call may have made. */
+  onCallFailed(record: HandledRecord, thrown: unknown): boolean {
+    const undecided = this.#endCall(record);
     // Any write's error counts, because `flush` rejects with only the first of several.
-    if (!errorChain(thrown).some((each) => this.#parts.output.isWriteFailure(each))) this.#stop(failure);
+    const errors = errorChain(thrown).filter((each) => this.#parts.output.isWriteFailure(each));
+    if (undecided === undefined) return errors.some((each) => this.#errors.has(each));
+    if (errors.length === 0) this.#stop(undecided);
+    return errors.length > 0 && undecided.isShared;
+  }
+
+  #endCall(record: HandledRecord): Undecided | undefined {
+    record.runningCall = 0;
+    this.#runningCalls--;
+    this.#dependent = undefined;
+    if (this.#undecided.size === 0) return undefined;
+    const undecided = this.#undecided.get(record);
+    this.#undecided.delete(record);
+    return undecided;
   }
 
   onWriteFailed(error: SluiceError, { lastCall, count }: CallsAtWrite): void {
-    const running = [...this.#parts.delivery.handled.active].filter(({ runningCall }) => runningCall <= lastCall);
-    if (count === 0 || running.length < count) this.#stop(error);
-    else for (const record of running) this.#undecided.getOrInsert(record, error);
+    const { active } = this.#parts.delivery.handled;
+    const running = [...active].filter(({ runningCall }) => runningCall > 0 && runningCall <= lastCall);
+    const undecided = { error, isShared: count > 1 };
+    this.#errors.add(error);
+    if (count === 0 || running.length < count) this.#stop(undecided);
+    for (const record of running)
+      if (this.#undecided.get(record)?.isShared !== false) this.#undecided.set(record, undecided);
   }
 
-  #stop(error: SluiceError): void {
-    this.#fatal ??= error;
+  #stop({ error, isShared }: Undecided): void {
+    if (this.#fatal !== undefined) return;
+    this.#fatal = error;
+    if (isShared) this.#parts.log.warn(SHARED_WRITE_WARNING);
     this.#parts.stop(error);
   }
 }

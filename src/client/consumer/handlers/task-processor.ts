@@ -53,6 +53,7 @@ export class TaskProcessor<Input> {
   readonly #classifyError: ErrorHandlingOptions<Input>['classifyError'];
   readonly #deadLetters: DeadLetterWriter | undefined;
   readonly #reporter: FailureReporter<Input>;
+  #lastTurn: Promise<void> | undefined;
 
   constructor(parts: ProcessorParts<Input>, options: ErrorHandlingOptions<Input>) {
     const { cluster, consumer } = parts;
@@ -75,6 +76,8 @@ export class TaskProcessor<Input> {
     const { handled } = task;
     const redelivery = this.#tracksCalls ? consumer.handlerInput.redeliveryOf(handled) : undefined;
     if (redelivery?.hasBoundaryAfter(handled.offset)) task.splitAt(redelivery.boundaries);
+    let takesTurns = false;
+    let endTurn: (() => void) | undefined;
     for (; ; handled.state.callAgain(this.#nowMs())) {
       if (redelivery?.isDeadLetter(handled.delivered) && task.inputKind === 'record') {
         handled.state.onReturned();
@@ -84,24 +87,45 @@ export class TaskProcessor<Input> {
       }
       const input = task.input();
       const call = this.#tracksCalls ? new HandlerCall(handled, consumer, this.#outer) : undefined;
+      let failure: { readonly error: unknown } | undefined;
       consumer.failedWrites.onCallStarted(handled);
       try {
         await (call === undefined ? handler(input) : call.run(handler, input));
       } catch (error) {
-        consumer.failedWrites.onCallEnded(handled, error);
+        failure = { error };
+      }
+      endTurn?.();
+      let outcome: Outcome | undefined;
+      if (failure === undefined) {
+        consumer.failedWrites.onCallReturned(handled);
+        handled.state.onReturned();
+        if (this.scheduler.onSuccess()) this.#reporter.onRecovered(handled);
+        outcome = task.advance() ? await this.#beforeNextRange(task) : 'finished';
+      } else {
+        const { error } = failure;
+        const isShared = consumer.failedWrites.onCallFailed(handled, error);
+        takesTurns ||= isShared;
         handled.state.onFailed(error, redelivery?.takeFailures(handled.delivered));
         // `onError` is not told of an error that the handler has caught.
         if (!call?.hasCaughtAbort) void this.#reporter.onFailure(error, input, handled);
-        const outcome = await this.#onFailure(task, error, call);
-        if (outcome === undefined) continue;
-        return outcome;
+        outcome = await this.#onFailure(task, error, { call, isShared });
       }
-      consumer.failedWrites.onCallEnded(handled);
-      handled.state.onReturned();
-      if (this.scheduler.onSuccess()) this.#reporter.onRecovered(handled);
-      const outcome = task.advance() ? await this.#beforeNextRange(task) : 'finished';
+      if (outcome === undefined && takesTurns) {
+        endTurn = await this.#nextTurn();
+        outcome = this.#outcomeIfNotStartable(handled);
+        if (outcome !== undefined) endTurn();
+      }
       if (outcome !== undefined) return outcome;
     }
+  }
+
+  /** Calls that have failed with the same write continue one at a time, which shows whose write it was. */
+  async #nextTurn(): Promise<() => void> {
+    const previous = this.#lastTurn;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#lastTurn = promise;
+    await previous;
+    return resolve;
   }
 
   async close(): Promise<void> {
@@ -119,13 +143,18 @@ export class TaskProcessor<Input> {
   }
 
   /** Resolves with undefined when the handler is to be called again. */
-  async #onFailure(task: Task<Input>, thrown: unknown, call: HandlerCall | undefined): Promise<Outcome | undefined> {
+  async #onFailure(
+    task: Task<Input>,
+    thrown: unknown,
+    { call, isShared }: { readonly call: HandlerCall | undefined; readonly isShared: boolean },
+  ): Promise<Outcome | undefined> {
     const { handled } = task;
     const { handlerInput } = this.#parts.consumer;
     if (this.#parts.consumer.handled.isAbandoned) return 'givenUp';
     const { kind, error } = this.#classify(thrown, call);
     const failed: FailedCall = {
       kind,
+      isShared,
       input: task.inputKind,
       usedRetries: handled.state.failures.counted,
       isRedelivered: call?.isRedelivered ?? false,
@@ -247,7 +276,11 @@ export class TaskProcessor<Input> {
     const { handled } = task;
     handled.state.nextRange(this.#nowMs());
     if (consumer.budget.isSpent()) await consumer.budget.yield();
-    const decision = consumer.handled.decide(handled, this.#isStopping());
+    return this.#outcomeIfNotStartable(handled);
+  }
+
+  #outcomeIfNotStartable(handled: HandledRecord): Outcome | undefined {
+    const decision = this.#parts.consumer.handled.decide(handled, this.#isStopping());
     return decision === 'start' ? undefined : decision === 'wait' ? 'paused' : 'givenUp';
   }
 
