@@ -226,6 +226,24 @@ for (const outcome of ['resolve', 'reject']) {
   });
 }
 
+test('the retries after a failed write do not overlap, even if the write preceded the other call', async () => {
+  const { world, codes, producer, consumer, receive } = setUp({}, {}, 2);
+  const attempts = [0, 0];
+  const runningAtRetry: number[] = [];
+  let running = 0;
+  const handle = async ({ partition }) => {
+    if (attempts[partition]++ > 0) runningAtRetry.push(running);
+    if (attempts[0] + attempts[1] === 1) producer.write(OUTPUT);
+    running++;
+    await Promise.all([producer.flush(), world.sleep(1000)]).finally(() => running--);
+  };
+  codes['invoices'] = INVALID_RECORD;
+  for (const partition of [0, 1]) world.logs.append(TOPIC, partition, ['a']);
+  void consumer.run(handle, { concurrency: 2 });
+  await receive();
+  assert.deepEqual([runningAtRetry, world.committed(0), world.committed(1)], [[0, 0], 1, 1]);
+});
+
 test('close() commits nothing while a hung call may own a failed write', async () => {
   const { world, consumer } = await failDuring(() => FOREVER);
   await world.timeOf(consumer.close({ timeoutMs: 1000 }));

@@ -67,14 +67,15 @@ export class FailedWrites implements OutputConsumer {
     if (undecided !== undefined) this.#stop(undecided);
   }
 
-  /** Returns whether the call has failed with the error of a write that another call may have made. */
-  onCallFailed(record: HandledRecord, thrown: unknown): boolean {
+  /** If the call has failed with a write's error, returns whether that write is its own or may be another call's. */
+  onCallFailed(record: HandledRecord, thrown: unknown): 'own' | 'shared' | undefined {
     const undecided = this.#endCall(record);
     // Any write's error counts, because `flush` rejects with only the first of several.
     const errors = errorChain(thrown).filter((each) => this.#parts.output.isWriteFailure(each));
-    if (undecided === undefined) return errors.some((each) => this.#errors.has(each));
-    if (errors.length === 0) this.#stop(undecided);
-    return errors.length > 0 && undecided.isShared;
+    if (undecided === undefined) return errors.some((each) => this.#errors.has(each)) ? 'shared' : undefined;
+    if (errors.length > 0) return undecided.isShared ? 'shared' : 'own';
+    this.#stop(undecided);
+    return undefined;
   }
 
   #endCall(record: HandledRecord): Undecided | undefined {

@@ -103,23 +103,24 @@ export class TaskProcessor<Input> {
         outcome = task.advance() ? await this.#beforeNextRange(task) : 'finished';
       } else {
         const { error } = failure;
-        const isShared = consumer.failedWrites.onCallFailed(handled, error);
-        takesTurns ||= isShared;
+        const failedWrite = consumer.failedWrites.onCallFailed(handled, error);
+        takesTurns ||= failedWrite !== undefined;
         handled.state.onFailed(error, redelivery?.takeFailures(handled.delivered));
         // `onError` is not told of an error that the handler has caught.
         if (!call?.hasCaughtAbort) void this.#reporter.onFailure(error, input, handled);
-        outcome = await this.#onFailure(task, error, { call, isShared });
+        outcome = await this.#onFailure(task, error, { call, isShared: failedWrite === 'shared' });
       }
       if (outcome === undefined && takesTurns) {
         endTurn = await this.#nextTurn();
-        outcome = this.#outcomeIfNotStartable(handled);
+        // A seek by the failing handler must not end its retries, or they would never be exhausted.
+        if (!handled.isSought) outcome = this.#outcomeIfNotStartable(handled);
         if (outcome !== undefined) endTurn();
       }
       if (outcome !== undefined) return outcome;
     }
   }
 
-  /** Calls that have failed with the same write continue one at a time, which shows whose write it was. */
+  /** Calls that have failed with a write's error continue one at a time, which shows whose write it was. */
   async #nextTurn(): Promise<() => void> {
     const previous = this.#lastTurn;
     const { promise, resolve } = Promise.withResolvers<void>();
