@@ -112,5 +112,5 @@ it('a topic takes writes and config changes after its mirror is deleted and the 
   await nodes.start(1);
   await sluice('produce orders', 'c\n');
   await untilValues('abc');
-  await sluice('config alter topic orders --reset sluice.mirror.origin --set retention.ms=-1');
+  await sluice('config alter topic orders --set retention.ms=-1');
 });
