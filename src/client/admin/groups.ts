@@ -194,7 +194,7 @@ export function compareTopicPartitions(left: TopicPartition, right: TopicPartiti
 interface CommitSettings extends CallSettings {
   /** Replaces Apache Kafka's `offsets.retention.minutes`. The leader epochs are then not stored. */
   readonly kafkaRetentionMs?: number;
-  /** Partitions that have an offset keep it. Rejects with UNSUPPORTED_VERSION if the coordinator cannot check that. */
+  /** Replaces no existing offset or metadata. Rejects with UNSUPPORTED_VERSION if the coordinator cannot check that. */
   readonly ifAbsent?: boolean;
 }
 

@@ -12,7 +12,7 @@ import { metadata } from '../../common/protocol/apis/metadata.ts';
 import { ErrorCode } from '../../common/protocol/error-codes.ts';
 import { Operation } from '../../common/security/operations.ts';
 import { describeConfigs } from '../admin/configs.ts';
-import { commitGroupOffsets } from '../admin/groups.ts';
+import { commitGroupOffsets, groupOffsets } from '../admin/groups.ts';
 import { allOrThrow } from '../admin/outcome.ts';
 import { createTopics } from '../admin/topics.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -139,9 +139,13 @@ export class DeadLetterTopic {
   async #commitMark(group: string, partition: number): Promise<void> {
     const [cluster, signal, topic] = [this.#cluster, this.#signal, this.#name];
     if (!(await cluster.connection('any')).versions.commitsIfAbsent) return;
+    const redriveGroup = `${group}${REDRIVE_SUFFIX}`;
+    // Every commit would be audited. An offset loses its mark if it is reset.
+    const offsets = await groupOffsets(cluster, redriveGroup, { signal });
+    if (offsets.some((each) => each.topic === topic && each.partition === partition && each.metadata !== '')) return;
     const [start] = await listOffsetsAt(cluster, [{ topic, partition }], 'earliest', { signal });
     const mark = { topic, partition, offset: start!.offset, metadata: REDRIVE_MARK };
-    allOrThrow(await commitGroupOffsets(cluster, `${group}${REDRIVE_SUFFIX}`, [mark], { signal, ifAbsent: true }));
+    allOrThrow(await commitGroupOffsets(cluster, redriveGroup, [mark], { signal, ifAbsent: true }));
   }
 
   #createIfMissing(): Promise<void> {

@@ -70,7 +70,9 @@ test("an operator finds a consumer's dead letters, and repairs only that group",
   const repair = async (MISSING: string) => {
     const options = { workingDirectory: project, environment: { MISSING, NO_COLOR: '1', FORCE_COLOR: undefined } };
     const { exitCode, stdout } = await runProgram(process.execPath, ['repair.mjs'], options);
-    return [exitCode, ...String(stdout).trim().split('\n')];
+    const lines = String(stdout).trim().split('\n');
+    if (exitCode !== 0) assert.match(lines.at(-1)!, /^dead letter \d:\d$/);
+    return [exitCode, ...lines.filter((line) => !line.startsWith('dead letter'))];
   };
   assert.deepEqual(await repair('sofa'), [1, 'orders 0 lamp 2000', 'orders 1 desk 2000']);
   assert.match(await sluice('sluice groups describe shipping'), /2 pending dead letters/);

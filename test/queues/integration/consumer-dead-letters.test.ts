@@ -199,6 +199,17 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
     assert.match((await sluice('groups describe totals')).stderr, /totals has 2 pending dead letters/);
   });
 
+  it('are reported again after the offsets of their redrive group were reset', async () => {
+    const failOne = async () => {
+      await client.producer().send({ topic: 'tolls', value: 'a' });
+      await failAll('tolling', 'tolls', 'tolls-failed');
+    };
+    await failOne();
+    assert.equal((await sluice('groups reset-offsets tolling.redrive --all-topics --to-latest --execute')).code, 0);
+    await failOne();
+    assert.match((await sluice('groups describe tolling')).stderr, /tolling has 1 pending dead letter in/);
+  });
+
   it('can be registered while the first redrive is running', async () => {
     await admin.createTopic({ name: 'early' });
     await client.producer().send(unnamed('early-failed', 'early', 0));

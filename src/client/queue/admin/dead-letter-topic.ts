@@ -37,11 +37,15 @@ export async function deadLetterTopicOf(cluster: Cluster, group: string, signal?
   if (topic?.isMissing === false) return topic.name;
   const registered = topic ? undefined : await consumerTopicOf(cluster, group, signal);
   if (registered !== undefined) return registered;
-  throw new SluiceError('INVALID_CONFIG', `group ${group} has no dead-letter topic${topic ? ' yet' : ''}`, {
-    remedy: topic
-      ? `The brokers create ${topic.name} when a record reaches its delivery limit. If one has, run "sluice doctor".`
-      : `Check the group name. For a consumer group, name its deadLetterTopic with --topic or the topic option. For a share group, set the group config ${DEAD_LETTER_TOPIC_CONFIG}.`,
-  });
+  throw new SluiceError(
+    'INVALID_CONFIG',
+    `group ${group} has no dead-letter topic${topic ? ' yet' : ' that is configured or registered'}`,
+    {
+      remedy: topic
+        ? `The brokers create ${topic.name} when a record reaches its delivery limit. If one has, run "sluice doctor".`
+        : `Check the group name. For a consumer group, name its deadLetterTopic with --topic or the topic option. A consumer registers it only if it may read that topic and the group ${redriveGroupOf(group)}. For a share group, set the group config ${DEAD_LETTER_TOPIC_CONFIG}.`,
+    },
+  );
 }
 
 /** The topics that the group's consumers have registered, or that it has been redriven from. */

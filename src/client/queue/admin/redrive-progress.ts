@@ -147,9 +147,12 @@ export class RedriveProgress {
     const offsets = await groupOffsets(cluster, redriveGroupOf(group));
     const stored = offsets.find((each) => each.topic === topic && each.partition === partition);
     // A consumer may have registered the partition meanwhile. Its bare mark is no progress.
-    const isRegistration = this.#committed === undefined && stored?.metadata === REDRIVE_MARK && stored.offset <= start;
-    const isUnchanged = stored?.offset === this.#committed?.offset && stored?.metadata === this.#committed?.metadata;
-    if (!isUnchanged && !isRegistration) {
+    const known = this.#committed;
+    const isUnchanged =
+      stored?.metadata === REDRIVE_MARK && !known?.metadata
+        ? stored.offset === known?.offset || (known === undefined && stored.offset <= start)
+        : stored?.offset === known?.offset && stored?.metadata === known?.metadata;
+    if (!isUnchanged) {
       throw new SluiceError('INVALID_REQUEST', `redrive stopped because another redrive of group ${group} is running`, {
         remedy: 'Run only one redrive at a time. The last page of up to 200 dead letters may have been sent twice.',
       });

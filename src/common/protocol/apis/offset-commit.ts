@@ -30,7 +30,10 @@ const request = message('OffsetCommitRequest', '2-10', '8+', {
       committedMetadata: string('0+', { nullable: '0+' }),
     }),
   }),
-  /** Partitions that have an offset keep it, without an error. Only for brokers that announce `commitsIfAbsent`. */
+  /**
+   * A partition that has an offset keeps it, without an error, and gets the metadata only if it has none. Only for brokers that
+   * announce `commitsIfAbsent`.
+   */
   ifAbsent: bool('8+', { tag: SLUICE_TAG, default: false }),
 });
 

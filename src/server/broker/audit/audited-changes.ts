@@ -202,7 +202,7 @@ export const AUDITED_CHANGES: ReadonlyMap<number, ChangesOf> = new Map([
       })),
     );
   }),
-  audited(offsetCommit, ({ groupId, topics }, response, topicName) => {
+  audited(offsetCommit, ({ groupId, ifAbsent, topics }, response, topicName) => {
     const nameOf = ({ name, topicId }: { readonly name: string; readonly topicId: Uuid }): string =>
       topicId === ZERO_UUID ? name : (topicName(topicId) ?? topicId);
     const errorOf = partitionErrors(response.topics, nameOf);
@@ -212,6 +212,7 @@ export const AUDITED_CHANGES: ReadonlyMap<number, ChangesOf> = new Map([
           change('group', groupId, errorCode, () => ({
             topic: nameOf(topic),
             offsets: byPartition(some, ({ committedOffset }) => committedOffset),
+            ...(ifAbsent && { ifAbsent }),
           })),
       ),
     );

@@ -45,15 +45,17 @@ describe('an offset commit', () => {
     );
   });
 
-  it('with ifAbsent leaves an existing offset as it is', () => {
+  it('with ifAbsent replaces no offset and no metadata', () => {
     const shard = new OffsetsShard();
-    shard.commit('g/t/0');
-    const { records, reply } = commitOffsets(shard.context, request(['', ''], { ifAbsent: true }), PLAIN);
-    assert.deepEqual(reply, response(ErrorCode.NONE, ErrorCode.NONE));
-    assert.deepEqual(
-      records.map(({ key }) => key),
-      [keyOf('g/t/1')],
-    );
+    shard.commit('g/t/0', { offset: 7, metadata: 'old' });
+    shard.commit('g/t/1', { offset: 7, metadata: '' });
+    const { records, reply } = commitOffsets(shard.context, request(['new', 'new', 'new'], { ifAbsent: true }), PLAIN);
+    assert.deepEqual(reply, response(ErrorCode.NONE, ErrorCode.NONE, ErrorCode.NONE));
+    assert.equal(records.length, 2);
+    assert.partialDeepStrictEqual(records, [
+      { key: keyOf('g/t/1'), value: { offset: 7, metadata: 'new' } },
+      { key: keyOf('g/t/2'), value: { offset: 5, metadata: 'new' } },
+    ]);
   });
 
   it('with a retention time is stored in version 1, with an expiry time that cannot overflow', () => {

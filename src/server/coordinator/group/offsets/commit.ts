@@ -63,6 +63,10 @@ export function commitOffsets(
       const existing = request.ifAbsent ? context.offsets.get(request.groupId, topic.name, partitionIndex) : undefined;
       if (existing === undefined || isDeletedTopic(context, topic.name, existing.topicId))
         records.push(commitRecord(nowMs, request, topic, partition));
+      else if (existing.metadata === '') {
+        const kept = { committedOffset: existing.offset, committedLeaderEpoch: existing.leaderEpoch };
+        records.push(commitRecord(nowMs, request, topic, { ...partition, ...kept }));
+      }
       partitions.push({ partitionIndex, errorCode });
     }
     topics.push({ name: topic.name, topicId: topic.topicId, partitions });
