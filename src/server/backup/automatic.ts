@@ -54,7 +54,7 @@ export async function backUpAutomatically(
   const rate = new ByteRate(dependencies.clock, () => options.maxBytesPerSecond ?? Infinity);
   const { manifest } = await createBackup(
     { ...job, store, throttle: rate.throttle },
-    { ...selection, allowOutages: true, full: false, verify: false },
+    { ...selection, allowOutages: true, defersErasure: true, full: false, verify: false },
   );
   await onSaved(timeOfConsistencyPoint(manifest), manifest.missing);
   if (await hasRunningRestore(tier, dependencies.clock.wallMs(), signal)) return;

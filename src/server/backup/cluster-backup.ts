@@ -28,6 +28,11 @@ export interface LogEnds {
   readonly offsets: ReadonlyMap<string, FoundOffset>;
 }
 
+export interface CopyOptions extends Selection {
+  /** A topic with a maximum compaction lag is copied in full only once per lag, and not by every backup. */
+  readonly defersErasure?: boolean;
+}
+
 type Topic = Omit<SavedTopic, 'partitions'>;
 /** A partition that had no leader keeps its previously saved state. */
 type TopicBackup = Topic & { readonly partitions: (PartitionBackup | { readonly saved: SavedPartition })[] };
@@ -43,27 +48,27 @@ export class ClusterBackup {
   readonly #job: Job & SavingJob;
   /** The topics in the last backup, keyed by ID. `#earlier` also includes those of an interrupted backup. */
   readonly #last: ReadonlyMap<string, SavedTopic>;
-  readonly #selection: Selection;
+  readonly #options: CopyOptions;
   readonly #earlier: ReadonlyMap<string, SavedTopic>;
   readonly #checkpoint: (topics: SavedTopic[]) => Promise<void>;
   readonly #topics = new Map<string, TopicBackup>();
   /**
-   * The topics that erase data by compaction. Nothing tells a client which records the cleaner has removed, so no
-   * earlier file of these topics is reused.
+   * How often each topic that erases data by compaction is copied in full, or 0 for every time. Nothing tells a client which records
+   * the cleaner has removed.
    */
-  readonly #erasing = new Set<string>();
+  readonly #fullCopyPeriodsMs = new Map<string, number>();
   readonly #leftOut = new Set<string>();
   readonly #progress = { step: 'saving' as const, done: 0, total: 0, bytes: 0 };
   #written = Promise.resolve();
 
   constructor(
     job: Job & SavingJob,
-    selection: Selection,
+    options: CopyOptions,
     { earlier, last }: { earlier: ReadonlyMap<string, SavedTopic>; last: Manifest | undefined },
     checkpoint: (topics: SavedTopic[]) => Promise<void>,
   ) {
     this.#job = job;
-    this.#selection = selection;
+    this.#options = options;
     this.#earlier = earlier;
     this.#last = new Map(last?.topics.map((topic) => [topic.id, topic]));
     this.#checkpoint = checkpoint;
@@ -173,7 +178,7 @@ export class ClusterBackup {
     this.#dropDeleted(listed);
     const isNew = (name: string): boolean => !this.#topics.has(name) && !this.#leftOut.has(name);
     const added = listed.filter(
-      (topic) => isNew(topic.name) && !isInternal(topic) && isSelected(topic.name, this.#selection),
+      (topic) => isNew(topic.name) && !isInternal(topic) && isSelected(topic.name, this.#options),
     );
     for (const [at, described] of (await describeAll(job, 'topic', added)).entries()) {
       const { name, id, partitions } = added[at]!;
@@ -194,7 +199,8 @@ export class ClusterBackup {
           Infinity,
         );
         const configs = explicitConfigs(job, described, 'topic');
-        if (isCompacted({ effectiveConfigs }) && limitsCompactionLag(values)) this.#erasing.add(name);
+        if (isCompacted({ effectiveConfigs }) && limitsCompactionLag(values))
+          this.#fullCopyPeriodsMs.set(name, this.#options.defersErasure ? erasurePeriodMs(values) : 0);
         this.#topics.set(name, { name, id, replicationFactor, configs, effectiveConfigs, partitions: [] });
       }
     }
@@ -237,7 +243,7 @@ export class ClusterBackup {
 
   #addPartition({ topic: name, partition, offset: startOffset }: FoundOffset, plannedAt: Timestamp): void {
     const topic = this.#topics.get(name)!;
-    const usable = usablePart(this.#job, topic, partition, this.#earlier.get(name));
+    const usable = usablePart(this.#job, topic, partition, this.#earlier.get(name), this.#fullCopyPeriodsMs.get(name));
     topic.partitions[partition] = new PartitionBackup(this.#job, {
       topic: name,
       topicId: topic.id,
@@ -247,7 +253,7 @@ export class ClusterBackup {
       isInLastBackup: this.#last.has(topic.id),
       isCompacted: isCompacted(topic),
       isTiered: isOn(topic, 'remote.storage.enable'),
-      ...(!this.#erasing.has(name) && usable),
+      ...usable,
     });
   }
 }
@@ -257,6 +263,7 @@ function usablePart(
   topic: Topic,
   partition: number,
   earlier: SavedTopic | undefined,
+  fullCopyPeriodMs = Number.POSITIVE_INFINITY,
 ): Pick<PartitionBackupPlan, 'earlier' | 'earlierUsableUntil'> {
   // Without an ID, a topic cannot be distinguished from an earlier topic with the same name.
   if (earlier === undefined || topic.id === ZERO_UUID) return {};
@@ -269,8 +276,10 @@ function usablePart(
   // records would reappear.
   const maxAgeMs = Math.min(...compacted.map((each) => Number(each['delete.retention.ms'] ?? 0)));
   const saved = earlier.partitions[partition];
-  if (saved === undefined) return {};
-  const earlierUsableUntil = saved.completeAt + maxAgeMs;
+  if (saved === undefined || fullCopyPeriodMs === 0) return {};
+  // Periods count from the epoch, so a manifest need not record when its files were last copied in full.
+  const periodEnd = (Math.floor(saved.completeAt / fullCopyPeriodMs) + 1) * fullCopyPeriodMs;
+  const earlierUsableUntil = Math.min(saved.completeAt + maxAgeMs, periodEnd);
   return job.cluster.dependencies.clock.wallMs() < earlierUsableUntil ? { earlier: saved, earlierUsableUntil } : {};
 }
 
@@ -285,4 +294,8 @@ function isCompacted({ effectiveConfigs }: Pick<SavedTopic, 'effectiveConfigs'>)
 /** The default is the largest 64-bit integer. */
 function limitsCompactionLag(configs: ReadonlyMap<string, string>): boolean {
   return Number(configs.get('max.compaction.lag.ms')) <= Number.MAX_SAFE_INTEGER;
+}
+
+function erasurePeriodMs(configs: ReadonlyMap<string, string>): number {
+  return Math.min(Number(configs.get('max.compaction.lag.ms')), Number(configs.get('delete.retention.ms') ?? 0));
 }

@@ -3,7 +3,7 @@ import { listTopics } from '../../client/admin/topics.ts';
 import { isOutage, OUTAGE_REMEDY } from '../../client/cluster/silent-brokers.ts';
 import { SluiceError } from '../../common/base/errors.ts';
 import { partitionName } from '../../common/base/units.ts';
-import { ClusterBackup } from './cluster-backup.ts';
+import { ClusterBackup, type CopyOptions } from './cluster-backup.ts';
 import { withUndoneCommits } from './consistency/commits.ts';
 import { Cutter } from './consistency/consistency-point.ts';
 import { type Job, someOf } from './job.ts';
@@ -29,10 +29,10 @@ import { BACKUP_PARTS } from './parts/all.ts';
 import type { BackupPart, SavingJob } from './parts.ts';
 import { recordSizes } from './record-sizes.ts';
 import { NO_SETTINGS, saveSettings } from './save-settings.ts';
-import { checkHiddenTopics, checkSelection, isInternal, type Selection } from './select-topics.ts';
+import { checkHiddenTopics, checkSelection, isInternal } from './select-topics.ts';
 import { readRecordFile, verifyFiles } from './verify.ts';
 
-export interface CreateOptions extends Selection {
+export interface CreateOptions extends CopyOptions {
   /** Do not reuse any files from earlier backups. */
   readonly full: boolean;
   /** Verify the checksums of reused files, not just their sizes. */

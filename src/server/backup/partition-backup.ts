@@ -36,7 +36,7 @@ export interface PartitionBackupPlan extends TopicPartition {
   readonly isInLastBackup: boolean;
   /** The usable part of an earlier backup. */
   readonly earlier?: SavedPartition;
-  /** After this time, compaction may have removed the tombstones and markers that follow `earlier`. */
+  /** After this time, compaction may have removed the tombstones and markers that follow `earlier`, or a full copy is due. */
   readonly earlierUsableUntil?: Timestamp;
 }
 

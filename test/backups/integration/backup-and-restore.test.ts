@@ -354,6 +354,23 @@ for (const [where, config, configs] of [
   });
 }
 
+test('an automatic backup copies a topic with a maximum compaction lag in full only once per lag', async (context) => {
+  const lagMs = 3_600_000;
+  const [source, directory] = [await start(context), temporary()];
+  const configs = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': String(lagMs) };
+  await makeTopic(source.connection, topic, { configs });
+  await source.client.producer().send({ topic, key: 'key', value: 'value' });
+  const startMs = Math.ceil(Date.now() / lagMs) * lagMs;
+  const wallMs = context.mock.method(source.cluster.dependencies.clock, 'wallMs');
+  const copies: boolean[] = [];
+  for (const minutes of [0, 25, 50, 75, 100]) {
+    wallMs.mock.mockImplementation(() => startMs + minutes * 60_000);
+    const options = { topics: [topic], full: false, verify: false, defersErasure: true };
+    copies.push((await createBackup(jobFor(source.cluster, directory), options)).copiedBytes > 0);
+  }
+  assert.deepEqual(copies, [true, false, false, true, false]);
+});
+
 test('a compacted topic without a maximum compaction lag is backed up incrementally', async (context) => {
   const [source, directory] = [await start(context), temporary()];
   await makeTopic(source.connection, topic, { configs: { 'cleanup.policy': 'compact' } });
