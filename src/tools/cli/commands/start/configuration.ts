@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
 import { SluiceError } from '../../../../common/base/errors.ts';
+import { splitList } from '../../../../common/base/text/split-list.ts';
 import type { BrokerConfig } from '../../../../server/config/broker-config.ts';
 import { containerSources, MOUNTED_FILES } from '../../../../server/config/container/container-sources.ts';
 import {
@@ -33,7 +34,10 @@ export function loadConfiguration(options: ConfigurationOptions): BrokerConfig {
   if (options.port !== undefined) portNumber(options.port);
   // resolve('') is the working directory: an unset variable in a script must not fill it with logs.
   if (options.dataDir === '') throw new SluiceError('INVALID_ARGUMENT', '--data-dir is empty: specify a directory');
-  if (options.dataDir !== undefined) overrides['log.dirs'] = resolve(options.dataDir);
+  if (options.dataDir !== undefined) {
+    rejectUnexpandedPath('--data-dir', options.dataDir);
+    overrides['log.dirs'] = resolve(options.dataDir);
+  }
   for (const assignment of options.set) {
     const [name, value] = configAssignment('--set', assignment);
     overrides[name] = value;
@@ -45,12 +49,30 @@ export function loadConfiguration(options: ConfigurationOptions): BrokerConfig {
     overrides['listeners'] ??= listenersWithFlags(readBrokerConfig({ ...sources, overrides }), options);
   }
   const config = loadBrokerConfig({ ...sources, overrides });
+  for (const name of [config.text('log.dirs') === null ? 'log.dir' : 'log.dirs', 'metadata.log.dir'])
+    for (const path of splitList(config.text(name) ?? '')) rejectUnexpandedPath(name, path);
   const defaults: Record<string, string> = {};
   if (config.sourceOf('listeners') === 'default') defaults['listeners'] = openListener({});
   if (config.sourceOf('log.dirs') === 'default' && config.sourceOf('log.dir') === 'default') {
     defaults['log.dirs'] = resolve(DEFAULT_DATA_DIRECTORY);
   }
   return loadBrokerConfig({ ...sources, overrides: { ...defaults, ...overrides } });
+}
+
+const UNEXPANDED: Readonly<Record<string, string>> = {
+  '"': 'quotes are not removed',
+  "'": 'quotes are not removed',
+  '~': '~ is not expanded',
+  $: 'variables are not expanded',
+};
+
+/** The data would end up below the working directory, and not on its volume. A directory that exists may already hold data. */
+function rejectUnexpandedPath(name: string, path: string): void {
+  const cause = UNEXPANDED[path.charAt(0)];
+  if (cause === undefined || disk.exists(resolve(path))) return;
+  throw new SluiceError('INVALID_CONFIG', `${name}: ${path} would be created as ${resolve(path)}, because ${cause}`, {
+    remedy: 'Specify an absolute path, without quotes, ~ or variables.',
+  });
 }
 
 function sourcesOf(
