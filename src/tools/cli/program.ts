@@ -77,7 +77,7 @@ export function createProgram(version: string): Command {
     .configureOutput({
       writeOut: (text) => process.stdout.write(text),
       writeErr: (text) => process.stderr.write(text),
-      outputError: (text, write) => write(hideUrlCredentials(text)),
+      outputError: (text, write) => write(hideUrlCredentials(hideExcessArguments(text))),
     })
     .addHelpText('after', FOOTER);
   for (const [title, commands] of GROUPS) {
@@ -95,6 +95,11 @@ export function createProgram(version: string): Command {
     command.showHelpAfterError(`try: ${path} --help`);
   }
   return program;
+}
+
+/** Commander lists all arguments if there are too many, and the extra one is often a password. */
+function hideExcessArguments(text: string): string {
+  return text.replace(/^(error: too many arguments.*? but got \d+):.*$/s, '$1.\n');
 }
 
 const VERB_ALIASES: Readonly<Record<string, string>> = { list: 'ls', delete: 'rm' };

@@ -20,3 +20,17 @@ test('the CAs of NODE_EXTRA_CA_CERTS are added to the bundled ones, even with --
   assert.deepEqual(found.slice(0, -1), rootCertificates);
   assert.equal(found.at(-1).trim(), certificate.trim());
 });
+
+test("the system's CAs are trusted only with NODE_USE_SYSTEM_CA", { skip: process.platform !== 'linux' }, () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'sluice-ca-'));
+  const { certificate } = createAuthority({ name: 'company', validity: { fromMs: 0, untilMs: 1e12 } }, systemRandom);
+  const path = join(directory.path, 'ca.pem');
+  writeFileSync(path, certificate);
+  const program = `import { publicAuthorities } from '${import.meta.resolve('./public-authorities.ts')}';
+    console.log(publicAuthorities().join(''));`;
+  const isTrusted = (NODE_USE_SYSTEM_CA: string | undefined) => {
+    const env = { SSL_CERT_FILE: path, SSL_CERT_DIR: directory.path, NODE_USE_SYSTEM_CA };
+    return execFileSync(process.execPath, ['--eval', program], { env, encoding: 'utf8' }).includes(certificate.trim());
+  };
+  assert.deepEqual([isTrusted('1'), isTrusted(undefined)], [true, false]);
+});

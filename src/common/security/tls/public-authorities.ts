@@ -1,9 +1,9 @@
 import { getCACertificates, rootCertificates } from 'node:tls';
 
 /**
- * Node's bundled CAs and those of NODE_EXTRA_CA_CERTS, which the `ca` option would otherwise replace. The list `default`
- * does not work for this, because it omits the public CAs under `--use-openssl-ca`.
+ * The CAs that Node trusts by default, which the `ca` option would otherwise replace. They include those of NODE_EXTRA_CA_CERTS and
+ * NODE_USE_SYSTEM_CA. Under `--use-openssl-ca`, that list omits the public CAs, so the bundled ones are added.
  */
 export function publicAuthorities(): string[] {
-  return [...rootCertificates, ...getCACertificates('extra')];
+  return [...new Set([...rootCertificates, ...getCACertificates('default')])];
 }
