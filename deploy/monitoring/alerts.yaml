@@ -56,8 +56,8 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: The cluster {{ $labels.job }} has no active controller, so leaders, topics and configs cannot change.
-          description: Start a majority of the controllers, or of the ZooKeeper servers. /health/quorum of each node gives the reason.
+          summary: Writes to the cluster {{ $labels.job }} have probably stopped, because it has no active controller.
+          description: Start a majority of the controllers, or of the ZooKeeper servers. /health/quorum of each node gives the reason. Until then, leaders, topics and configs cannot change, and a partition accepts writes with acks=all only while all of its in-sync replicas are running.
 
   - name: sluice-partitions
     rules:
@@ -211,7 +211,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: A feature is failing on {{ $labels.instance }} (queues, tiered storage, the schema registry, the balancer or a coordinator).
+          summary: "{{ $labels.instance }} reports a problem, such as a failing feature, a slow disk or rejected records."
           description: Run "sluice doctor" to find the cause and its remedy.
 
   - name: sluice-tiered-storage

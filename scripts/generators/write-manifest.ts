@@ -29,6 +29,8 @@ const manifest = {
     'docs',
     '!docs/internals',
     'deploy/sluice.service',
+    'deploy/monitoring/alerts.yaml',
+    'deploy/monitoring/dashboard.json',
   ],
 };
 writeGenerated('package.json', `${JSON.stringify(manifest, undefined, 2)}\n`);

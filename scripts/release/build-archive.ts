@@ -29,6 +29,8 @@ const CONTENTS = [
   'SECURITY.md',
   'docs',
   'deploy/sluice.service',
+  'deploy/monitoring/alerts.yaml',
+  'deploy/monitoring/dashboard.json',
 ];
 
 /** Users link to this file from a directory in their PATH. */

@@ -141,7 +141,12 @@ describe('the partition diagram of a topic', { skip: skipReason }, () => {
       const outlines = await readOutlines(connection, 'orders', partitions);
       assert.deepEqual(
         await outlinesFromOffsets(connection, 'orders', partitions),
-        partitions.map((each) => ({ ...outlines.get(each.partition), segmentCount: 0, segmentStarts: [] })),
+        partitions.map((each) => ({
+          ...outlines.get(each.partition),
+          segmentCount: 0,
+          segmentStarts: [],
+          segmentBytes: [],
+        })),
       );
     });
   });

@@ -17,8 +17,8 @@ const TIMEOUT_MS = 30_000;
 const SHORT_TIMEOUT_MS = 15_000;
 /** A part that takes longer hangs, even on a busy machine. */
 const PART_TIMEOUT_MS = 90_000;
-/** The check sends an oversized record to verify a topic's limit. That finding must not hide the silence of `doctor`. */
-const CAUSED_BY_THE_CHECK = /^warning: .*A limit is rejecting clients.*MESSAGE_TOO_LARGE/;
+/** The check sends oversized and invalid records to verify the topics' configs. Those findings must not hide the silence of `doctor`. */
+const CAUSED_BY_THE_CHECK = /^warning: .*Records are being rejected.*(MESSAGE_TOO_LARGE|INVALID_RECORD)/;
 
 export type Ledger = Map<State, unknown>;
 /** The message of each part of the check that has failed. */

@@ -26,6 +26,7 @@ import type { TopicSchemas } from '../registry/validation/topic-schemas.ts';
 import type { Replicas, TopicLookup } from '../replication/replicas.ts';
 import type { ServedPartitions } from '../replication/served-partition.ts';
 import type { LogManager } from '../storage/logs.ts';
+import type { Rejections } from '../system/rejections.ts';
 import type { StateLimits } from '../system/state-limits.ts';
 import type { Tier } from '../tier/tier.ts';
 import type { TierStats } from '../tier/tier-stats.ts';
@@ -111,6 +112,7 @@ export interface BrokerServices extends FeatureServices {
   readonly nodes: ClusterNodes;
   readonly requestStatistics: RequestStatistics;
   readonly requestErrors: RequestErrors;
+  readonly rejections: Rejections;
   readonly brokerLiveness: BrokerLiveness;
   /** The latest sample for the web console's charts, if this broker collects it. The other brokers copy it. */
   readonly consoleSample: () => Buffer | undefined;

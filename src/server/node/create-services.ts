@@ -136,6 +136,7 @@ export function createServices(
     nodes,
     requestStatistics: new RequestStatistics({ clock }),
     requestErrors: new RequestErrors(),
+    rejections: context.rejections,
     servingGate,
     brokerLiveness: role.brokerLiveness,
     handleEnveloped: (frame, connection) => internal.handleEnveloped(frame, connection),

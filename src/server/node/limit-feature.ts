@@ -1,9 +1,9 @@
-/** Reports the limits that are rejecting clients. It polls counters that exist anyway, so requests do no extra work. */
+/** Reports rejected clients and records. For limits, it polls counters that exist anyway, so requests do no extra work. */
 import { formatBytes } from '../../common/base/text/quantities.ts';
 import type { Feature } from '../broker/features/feature.ts';
 import type { BrokerServices } from '../broker/services.ts';
-import type { ProblemKind } from '../system/problem.ts';
-import type { Rejection, Rejections } from '../system/rejections.ts';
+import type { Problem, ProblemKind } from '../system/problem.ts';
+import { REJECTED_RECORDS, type RecordRejection, type Rejection, type Rejections } from '../system/rejections.ts';
 import type { StateLimits } from '../system/state-limits.ts';
 
 type Sources = Pick<BrokerServices, 'brokerId' | 'config' | 'quorum' | 'requestErrors' | 'stateLimits'>;
@@ -67,19 +67,27 @@ export function createLimitFeature(rejections: Rejections, sources: Sources): Fe
       const remedy = ERROR_REMEDIES[error];
       // Telemetry uses the quota error for a push that comes early.
       if (remedy === undefined || request.includes('Telemetry') || !hasRisen(counter, count)) continue;
+      // Produce reports oversized batches itself, with their topic.
+      if (request === 'Produce') continue;
       rejections.record({ subject: `${request} requests`, reason: `they fail with ${error}`, remedy });
     }
   };
   return {
     problems: () => {
       poll();
-      return [...rejections.recent(), ...replicaLimit(sources)].map(({ subject, reason, remedy }) => ({
+      const limits = [...rejections.recent(), ...replicaLimit(sources)].map(({ subject, reason, remedy }) => ({
         kind: LIMIT,
         subject,
         failure: { message: reason, remedy },
       }));
+      return [...limits, ...rejections.recentInvalid().map(problemOf)];
     },
   };
+}
+
+function problemOf({ topic, clientId, reason, remedy }: RecordRejection): Problem {
+  const subject = `topic ${topic} from client ID ${JSON.stringify(clientId)}`;
+  return { kind: REJECTED_RECORDS, subject, topic, failure: { message: reason, remedy }, fields: { topic, clientId } };
 }
 
 /** The controller enforces this limit, and may be another node. */

@@ -3,7 +3,7 @@ import type { Feature } from '../broker/features/feature.ts';
 import { fileNameFeatures } from '../controller/storable-names.ts';
 import type { MetadataQuorum } from '../metadata/quorum.ts';
 import type { Replication } from '../replication/replication.ts';
-import { failureOf, type ProblemKind } from '../system/problem.ts';
+import { failureOf, type Problem, type ProblemKind } from '../system/problem.ts';
 import type { NodeContext } from './node-context.ts';
 import { pauseProblems } from './pause-problems.ts';
 import { rebuildProblems } from './rebuild-problems.ts';
@@ -16,12 +16,20 @@ const OFFLINE_LOG: ProblemKind = {
     'Fix the cause, such as the ownership of the files, and restart the broker. Other partitions are not affected.',
 };
 
+const SLOW_DISK: ProblemKind = {
+  check: 'slow-disk',
+  severity: 'warning',
+  summary: 'A slow disk is delaying writes',
+  remedy:
+    'Check whether the volume is failing, has reached its IOPS or throughput limit, or is shared with a busy program. Move the directory to a faster disk if so.',
+};
+
 /**
- * Tells the cluster which names the log directories cannot store, and the operator which logs are offline, paused or being rebuilt.
- * Deletes the former logs of deleted topics.
+ * Tells the cluster which names the log directories cannot store, and the operator which disks are slow and which logs are offline, paused
+ * or being rebuilt. Deletes the former logs of deleted topics.
  */
 export function createLogFeature(
-  { logs, config }: Pick<NodeContext, 'logs' | 'config'>,
+  { logs, config, clock }: Pick<NodeContext, 'logs' | 'config' | 'clock'>,
   { replication, quorum }: { readonly replication: Replication; readonly quorum: MetadataQuorum },
 ): Feature {
   const deleteFormerLogs = (isDeleted: (topicId: Uuid) => boolean): void =>
@@ -43,8 +51,18 @@ export function createLogFeature(
         subject,
         failure: failureOf(error),
       })),
+      ...slowDisks(logs, clock.monotonicMs()),
       ...rebuildProblems(replication.rebuilding()),
       ...pauseProblems(logs.waitingTails),
     ],
   };
+}
+
+function slowDisks(logs: NodeContext['logs'], nowMs: number): Problem[] {
+  return logs.fsyncWaits().flatMap(([path, waits]) => {
+    const averageMs = waits.slowAverageMs(nowMs);
+    if (averageMs === undefined) return [];
+    const message = `writes wait ${Math.round(averageMs)} ms for an fsync on average, instead of a few milliseconds`;
+    return { kind: SLOW_DISK, subject: path, failure: { message } };
+  });
 }

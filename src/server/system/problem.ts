@@ -32,6 +32,8 @@ export interface Problem {
   readonly kind: ProblemKind;
   /** What it affects, such as a partition. */
   readonly subject: string;
+  /** If set, users who may not describe this topic learn only how many such topics have the problem. */
+  readonly topic?: string;
   readonly failure: Failure;
   /** The subject as structured log fields. A log line carries the fields of its first subject. */
   readonly fields?: LogFields;

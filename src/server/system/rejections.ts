@@ -1,6 +1,7 @@
-/** Remembers which limits have rejected clients recently. */
+/** Remembers which limits have rejected clients recently, and whose records were rejected. */
 import type { Clock } from '../../common/base/clock.ts';
 import { BoundedMap } from '../../common/base/collections/bounded-map.ts';
+import type { ProblemKind } from './problem.ts';
 
 export interface Rejection {
   /** What is rejected, such as "new groups". */
@@ -9,24 +10,56 @@ export interface Rejection {
   readonly remedy: string;
 }
 
+export interface RecordRejection {
+  readonly topic: string;
+  readonly clientId: string;
+  /** Contains nothing from the records' keys, values or headers. */
+  readonly reason: string;
+  readonly remedy: string;
+}
+
+export const REJECTED_RECORDS: ProblemKind = {
+  check: 'rejected-records',
+  severity: 'warning',
+  summary: 'Records are being rejected',
+  remedy: 'Fix the producer, which may have dropped the whole batch.',
+};
+
 /** Longer than the retry backoff of clients, so a limit that keeps rejecting one is reported without gaps. */
 export const RECENT_REJECTION_MS = 30_000;
 const MAX_SUBJECTS = 100;
 
+type Latest<Each> = BoundedMap<string, { readonly rejection: Each; readonly atMs: number }>;
+
 export class Rejections {
   readonly #clock: Clock;
-  readonly #latest = new BoundedMap<string, { readonly rejection: Rejection; readonly atMs: number }>(MAX_SUBJECTS);
+  readonly #ofLimits: Latest<Rejection> = new BoundedMap(MAX_SUBJECTS);
+  /** Clients choose how many of these there are, so they must not evict the rejections of limits. */
+  readonly #ofRecords: Latest<RecordRejection> = new BoundedMap(MAX_SUBJECTS);
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   record(rejection: Rejection): void {
-    this.#latest.set(rejection.subject + rejection.remedy, { rejection, atMs: this.#clock.monotonicMs() });
+    this.#ofLimits.set(rejection.subject + rejection.remedy, { rejection, atMs: this.#clock.monotonicMs() });
+  }
+
+  recordInvalid(rejection: RecordRejection): void {
+    const key = `${rejection.topic} ${rejection.remedy} ${rejection.clientId}`;
+    this.#ofRecords.set(key, { rejection, atMs: this.#clock.monotonicMs() });
   }
 
   recent(): Rejection[] {
+    return this.#recentIn(this.#ofLimits);
+  }
+
+  recentInvalid(): RecordRejection[] {
+    return this.#recentIn(this.#ofRecords);
+  }
+
+  #recentIn<Each>(latest: Latest<Each>): Each[] {
     const sinceMs = this.#clock.monotonicMs() - RECENT_REJECTION_MS;
-    return [...this.#latest.values()].filter(({ atMs }) => atMs > sinceMs).map(({ rejection }) => rejection);
+    return [...latest.values()].filter(({ atMs }) => atMs > sinceMs).map(({ rejection }) => rejection);
   }
 }

@@ -87,7 +87,7 @@ describe('adding partitions', () => {
   });
 });
 
-describe('lowering a retention time in a script', () => {
+describe('keeping fewer records in a script', () => {
   const commit = (topic: string, offset: number) =>
     applied(`groups reset-offsets of-${topic} --topic ${topic} --to-offset ${offset} --execute`);
 
@@ -115,6 +115,24 @@ describe('lowering a retention time in a script', () => {
     await refused('topics alter archive --reset retention.ms', /needs --yes/);
     await commit('archive', 1);
     await applied('topics alter archive --reset retention.ms');
+  });
+
+  it('covers a cleanup policy that begins to delete old records', async () => {
+    await create('state', { 'cleanup.policy': 'compact' }, [30]);
+    await commit('state', 0);
+    await refused('topics alter state --config cleanup.policy=delete', /are already older .* needs --yes/);
+  });
+
+  it('covers a size limit and compaction, even if the unread records are the large ones', async () => {
+    await create('files', { 'segment.bytes': String(2 ** 20) }, []);
+    const producer = site.client.producer({ compression: 'none' });
+    await producer.sendAll(Array.from({ length: 100 }, () => ({ topic: 'files', key: 'k', value: 'v' })));
+    for (let count = 0; count < 4; count++)
+      await producer.send({ topic: 'files', key: 'k', value: Buffer.alloc(600_000) });
+    await commit('files', 101);
+    await refused('topics alter files --config retention.bytes=1MiB', /beyond the new size limit.* needs --yes/);
+    await refused('topics alter files --config cleanup.policy=compact', /can be compacted at once.* needs --yes/);
+    await applied('topics alter files --config retention.bytes=2MiB');
   });
 
   it('needs no --yes for a queue, which keeps its unfinished jobs', async () => {
@@ -177,4 +195,19 @@ describe('a broker config', () => {
       await refused(`config alter broker ${rest}`, /would lock out every client/);
     await applied('config alter broker 2 --set listener.name.later.max.connections=0');
   });
+});
+
+it('a broker is not called empty while it has topics that the user may not describe', async () => {
+  await site.client.admin().createTopic({ name: 'theirs', assignments: [[4]] });
+  await applied('acls create --user operator --cluster --operation all');
+  const isRefused = async (line: string): Promise<void> => {
+    const { code, stdout, stderr } = await site.run(line, { user: 'operator' });
+    assert.match(stderr, /error: broker 4 still has \d+ replicas? of topics that you have no permission to describe/);
+    assert.doesNotMatch(stdout + stderr, /theirs|no replicas left/);
+    assert.equal(code, 1);
+  };
+  await isRefused('cluster drain 4');
+  await isRefused('cluster drain 4 --execute --watch');
+  await site.cluster.broker(4).stop();
+  await eventually(() => isRefused('cluster unregister 4 --dry-run'));
 });

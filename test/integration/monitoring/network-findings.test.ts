@@ -40,7 +40,7 @@ test('a failed TLS handshake is recorded as the cause', async () => {
   assert.equal(client.problemWith(address)?.cause, 'tls');
 });
 
-test('doctor reports each limit that is rejecting clients', async () => {
+test('doctor reports each limit that is rejecting clients, and rejected records', async () => {
   let rejectTransactionalId!: () => void;
   await using broker = await startTestBroker({
     config: { 'max.connections.per.ip.overrides': '127.0.0.2:0', 'message.max.bytes': '1000' },
@@ -49,12 +49,16 @@ test('doctor reports each limit that is rejecting clients', async () => {
     },
   });
   const brokers = `127.0.0.1:${broker.port}`;
-  await using client = new Client({ brokers });
+  await using client = new Client({ brokers, clientId: 'shop' });
   await assert.rejects(client.producer({ compression: 'none' }).send({ topic: 'orders', value: Buffer.alloc(2000) }));
   await once(connect({ host: '127.0.0.1', port: broker.port, localAddress: '127.0.0.2' }).resume(), 'close');
   rejectTransactionalId();
-  const messages = (await findingsAt(brokers)).flatMap(({ check, message }) => (check === 'limit' ? [message] : []));
-  for (const expected of [/MESSAGE_TOO_LARGE/, /max.connections.per.ip=0/, /new transactional ids/])
+  const messages = (await findingsAt(brokers)).map(({ check, message }) => `${check} ${message}`);
+  for (const expected of [
+    /^rejected-records .*topic orders from client ID "shop".*MESSAGE_TOO_LARGE/m,
+    /^limit .*max.connections.per.ip=0/m,
+    /^limit .*new transactional ids/m,
+  ])
     assert.match(messages.join('\n'), expected);
 });
 

@@ -70,15 +70,16 @@ it('SluiceQuery requires a permission for each query except the address ticket l
       { wantsVersion: true },
       { wantsVersion: true, wantsControllerVersions: true },
       { wantsBytesRead: true },
+      { hiddenReplicasOf: 1 },
     ];
     const responses = await Promise.all(questions.map((each) => connection.request(sluiceQuery, each)));
     assert.equal(responses[0]!.ticketAddress, null);
     return responses.map(({ errorCode }) => errorCode);
   };
   const denied = ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
-  assert.deepEqual(await errorsOf('none'), [0, denied, denied, denied, denied, 0, denied, denied]);
-  assert.deepEqual(await errorsOf('describe'), [0, 0, denied, denied, denied, 0, 0, 0]);
-  assert.deepEqual(await errorsOf('admin'), [0, 0, 0, 0, 0, 0, 0, 0]);
+  assert.deepEqual(await errorsOf('none'), [0, denied, denied, denied, denied, 0, denied, denied, denied]);
+  assert.deepEqual(await errorsOf('describe'), [0, 0, denied, denied, denied, 0, 0, 0, 0]);
+  assert.deepEqual(await errorsOf('admin'), [0, 0, 0, 0, 0, 0, 0, 0, 0]);
 });
 
 it("SluiceQuery returns the console's latest metrics sample", async () => {

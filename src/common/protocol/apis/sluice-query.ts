@@ -20,7 +20,7 @@ const CURSOR = { offset: int64('4+'), page: string('4+', { nullable: '4+' }) };
 const TIER_QUESTION = { topic: string('4+'), partition: int32('4+'), cursor: struct('4+', CURSOR) };
 
 /** Each field set to a non-default value requests one field of the response. */
-const request = message('SluiceQueryRequest', '0-9', '0+', {
+const request = message('SluiceQueryRequest', '0-10', '0+', {
   wantsConsoleSample: bool('0+', { default: false }),
   /** Asks for `clients`, with the last values of these metrics. */
   clientMetrics: array('0+', string('0+'), { nullable: '0+', default: null }),
@@ -62,6 +62,8 @@ const request = message('SluiceQueryRequest', '0-9', '0+', {
   /** With `wantsProblems`: asks for the problems of this other broker, which the client cannot reach. */
   problemsOf: int32('8+', { default: -1 }),
   wantsBytesRead: bool('9+', { default: false }),
+  /** Requests `hiddenReplicas` for this broker, which need not be running. */
+  hiddenReplicasOf: int32('10+', { default: -1 }),
 });
 
 /** An online log directory. The counters of a replica start at 0 when the broker opens it. */
@@ -194,6 +196,8 @@ const OUTLINE = {
   segmentCount: int32('5+'),
   /** The base offsets of the newest segments, ascending. */
   segmentStarts: array('5+', int64('5+')),
+  /** The sizes of those segments. */
+  segmentBytes: array('10+', int64('10+'), { ignorable: true }),
   followers: array('5+', { broker: int32('5+'), endOffset: int64('5+') }),
 };
 
@@ -212,7 +216,7 @@ const MEASURED_CLIENT = {
 
 const NODE_VERSION = { nodeId: int32('6+'), version: string('6+') };
 
-const response = message('SluiceQueryResponse', '0-9', '0+', {
+const response = message('SluiceQueryResponse', '0-10', '0+', {
   throttleTimeMs: int32('0+'),
   errorCode: int16('0+'),
   /** A frame as in src/tools/console/history/frames.ts; null if this broker takes no samples. */
@@ -236,6 +240,8 @@ const response = message('SluiceQueryResponse', '0-9', '0+', {
   linkEcho: bytes('7+', { nullable: '7+', default: null }),
   /** The bytes that this broker has sent to consumers since it started. Topics without any are omitted. */
   bytesRead: array('9+', { topic: string('9+'), bytes: float64('9+') }, { nullable: '9+', default: null }),
+  /** How many of the broker's replicas belong to topics that the client may not describe. */
+  hiddenReplicas: int32('10+', { default: -1 }),
 });
 
 /** A probe and its echo each fill a jumbo frame, so that they reveal an MTU mismatch. */

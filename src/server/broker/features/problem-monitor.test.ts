@@ -30,3 +30,19 @@ test('a flapping problem on many partitions is logged once, and again when it is
   clock.advance(3 * RECOVERY_MS);
   assert.deepEqual(lines, ['Uploads fail', 'Problem resolved']);
 });
+
+test('the problems of topics that the user may not describe are only counted', () => {
+  const problems = ['own', 'secret-a', 'secret-a', 'secret-b'].map((topic) => {
+    return { kind, topic, subject: topic, failure: { message: topic, remedy: `Fix ${topic}.` } };
+  });
+  const monitor = new ProblemMonitor([{ problems: () => problems }], {
+    clock: new SimulatedClock(),
+    logger: silentLogger,
+  });
+  const reports = monitor.current((topic) => topic === 'own');
+  assert.deepEqual(
+    reports.map(({ affects }) => affects),
+    ['own', '2 topics'],
+  );
+  assert.doesNotMatch(JSON.stringify(reports), /secret/);
+});

@@ -4,6 +4,7 @@ import type { Clock, Timer } from '../../../common/base/clock.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
+import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { userTopicsFirst } from '../../../common/config-names/system-topics.ts';
 import type { ReportedProblem } from '../../../common/protocol/apis/sluice-query.ts';
 import type { Problem } from '../../system/problem.ts';
@@ -43,25 +44,25 @@ export class ProblemMonitor {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  /** Groups problems with the same kind and remedy, because an object store outage affects thousands of partitions. */
-  current(): ReportedProblem[] {
-    const groups = new Map<string, Problem[]>();
-    for (const feature of this.#features) {
-      for (const problem of feature.problems?.() ?? []) {
-        const { kind, failure } = problem;
-        const key = kind.summary + (kind.hasRemedyInMessage ? failure.message : (failure.remedy ?? ''));
-        if (groups.has(key)) groups.get(key)!.push(problem);
-        else groups.set(key, [problem]);
-      }
-    }
-    this.#logChanges(groups);
-    return Array.from(groups.values(), reportOf);
+  /** The problems of topics for which `mayDescribe` returns false are only counted. */
+  current(mayDescribe: (topic: string) => boolean = () => true): ReportedProblem[] {
+    const problems = this.#features.flatMap((feature) => [...(feature.problems?.() ?? [])]);
+    this.#logChanges(groupAlike(problems));
+    const isHidden = ({ topic }: Problem): boolean => topic !== undefined && !mayDescribe(topic);
+    return [
+      ...groupAlike(problems.filter((problem) => !isHidden(problem)))
+        .values()
+        .map(reportOf),
+      ...Map.groupBy(problems.filter(isHidden), ({ kind }) => kind)
+        .values()
+        .map(hiddenReportOf),
+    ];
   }
 
   /** Like `current`, but runs the features' inspections first. */
-  async inspect(): Promise<ReportedProblem[]> {
+  async inspect(mayDescribe?: (topic: string) => boolean): Promise<ReportedProblem[]> {
     await withTimeout(this.#clock, MAX_INSPECTION_WAIT_MS, this.#inspectAll());
-    return this.current();
+    return this.current(mayDescribe);
   }
 
   #inspectAll(): Promise<unknown> {
@@ -90,6 +91,20 @@ export class ProblemMonitor {
       if (!hasOtherCause) this.#logger.info('Problem resolved', { problem: summary });
     }
   }
+}
+
+/** Groups problems with the same kind and remedy, because an object store outage affects thousands of partitions. */
+function groupAlike(problems: readonly Problem[]): Map<string, Problem[]> {
+  return Map.groupBy(
+    problems,
+    ({ kind, failure }) => kind.summary + (kind.hasRemedyInMessage ? failure.message : (failure.remedy ?? '')),
+  );
+}
+
+function hiddenReportOf(hidden: readonly Problem[]): ReportedProblem {
+  const subject = formatCounted(new Set(hidden.map(({ topic }) => topic)).size, 'topic');
+  const failure = { message: "the details are in the broker's log, and need Describe permission on each topic" };
+  return { ...reportOf([{ kind: hidden[0]!.kind, subject, failure }]), count: hidden.length };
 }
 
 function reportOf(alike: readonly Problem[]): ReportedProblem {

@@ -68,3 +68,17 @@ test('a request is retried at most twice, and not at all if no controller respon
     assert.deepEqual([errorCode, attempts], [ErrorCode.NOT_CONTROLLER, expected]);
   }
 });
+
+test('an unsupported request version is logged with the client ID and the remedy', (context) => {
+  const logger = { ...silentLogger, warn: context.mock.fn() };
+  const dispatch = createDispatch([handler(createTopics, 'none', assert.fail)], {
+    logger,
+    failures: new HandlerFailures({ clock, logger }),
+  });
+  const frame = joinParts(encodeRequestFrame(createTopics, 2, { correlationId: 1, clientId: 'old' }, { topics: [] }));
+  frame.writeInt16BE(0, 6);
+  assert.equal(dispatch(frame.subarray(4), internalConnection()), 'close');
+  const { clientId, remedy } = logger.warn.mock.calls[0].arguments[1];
+  assert.equal(clientId, 'old');
+  assert.match(remedy, /^Upgrade the client.* CreateTopics versions 2 to 7/);
+});

@@ -7,7 +7,8 @@
 import { formatEndpoint } from '../../../common/base/endpoint.ts';
 import { messageOf } from '../../../common/base/errors.ts';
 import type { ReplyPart } from '../../../common/base/files/file-region.ts';
-import type { Logger } from '../../../common/base/logging/logger.ts';
+import type { LogFields, Logger } from '../../../common/base/logging/logger.ts';
+import { clipText } from '../../../common/base/text/clip-text.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { FRAME_PREFIX_BYTES } from '../../../common/network/frame-reader.ts';
 import { apiVersions } from '../../../common/protocol/apis/api-versions.ts';
@@ -169,7 +170,9 @@ class Dispatch {
       }
       if (!includesVersion(api.request.versions, header.apiVersion)) {
         if (api.key === apiVersions.key) return unsupportedApiVersions(header);
-        return this.#closeConnection(connection, `${api.name} version ${header.apiVersion} is not supported`);
+        const reason = `${api.name} version ${header.apiVersion} is not supported`;
+        const fields = { clientId: clipText(header.clientId ?? ''), remedy: versionRemedy(api, header.apiVersion) };
+        return this.#closeConnection(connection, reason, fields);
       }
       if (!connection.authenticated && handler.traits.beforeAuthentication !== true) {
         return this.#closeConnection(connection, `${api.name} before authentication`);
@@ -406,11 +409,12 @@ class Dispatch {
     return this.#dependencies.failures.replyTo(handler.api, header, body, error);
   }
 
-  #closeConnection(connection: Connection, reason: string): Reply {
+  #closeConnection(connection: Connection, reason: string, fields?: LogFields): Reply {
     this.#dependencies.logger.warn('Connection closed because of an invalid request', {
       peer: formatEndpoint({ host: connection.remoteAddress, port: connection.remotePort }),
       listener: connection.listenerName,
       reason,
+      ...fields,
     });
     return 'close';
   }
@@ -451,6 +455,13 @@ function replyOf(api: Handler['api'], header: RequestHeader, outcome: Outcome<un
   if (outcome === NO_REPLY) return 'none';
   if (outcome === CLOSE) return 'close';
   return encodeResponseFrame(api, header.apiVersion, header.correlationId, outcome as Record<string, unknown>);
+}
+
+/** A client that sends an unsupported version has usually been configured with a fixed Kafka version. */
+function versionRemedy({ name, request }: Handler['api'], version: number): string {
+  const { from, to } = request.versions;
+  const step = version < from ? 'Upgrade the client, or raise' : 'Upgrade the broker, or lower';
+  return `${step} the Kafka version in the client's configuration. This broker supports ${name} versions ${from} to ${to}.`;
 }
 
 /** Every client can read version 0. It contains only the supported versions of ApiVersions (KIP-511). */

@@ -17,7 +17,7 @@ const MAX_SEGMENT_STARTS = 100;
 /** Undefined unless this broker is the leader, because only the leader knows the end offsets of all replicas. */
 export function outlineOf({ partition, log, leadership, reader }: OutlinedPartition): PartitionOutline | undefined {
   if (leadership === undefined) return undefined;
-  const { count, starts } = log.maintenance.newestSegmentStarts(MAX_SEGMENT_STARTS);
+  const { count, starts, sizes } = log.maintenance.newestSegments(MAX_SEGMENT_STARTS);
   const highestTiered = reader.remote?.source.highestOffset() ?? -1;
   return {
     partition,
@@ -28,6 +28,7 @@ export function outlineOf({ partition, log, leadership, reader }: OutlinedPartit
     endOffset: log.endOffset,
     segmentCount: count,
     segmentStarts: starts,
+    segmentBytes: sizes,
     followers: leadership.followers.map(({ brokerId, endOffset }) => ({ broker: brokerId, endOffset })),
   };
 }

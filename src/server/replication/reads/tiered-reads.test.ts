@@ -189,6 +189,7 @@ describe('Partition.outline()', () => {
       endOffset: 102,
       segmentCount: 1,
       segmentStarts: [100],
+      segmentBytes: [replica.partition.log.size],
       followers: [{ broker: 2, endOffset: 100 }],
     });
     replica.elect(2);

@@ -8,7 +8,6 @@ import type { LogConfig } from '../base/log-config.ts';
 import type { CleaningEngine } from '../cleaner/cleaning-engine.ts';
 import type { CleanerSettings } from '../cleaner/log-cleaner.ts';
 import type { WriterThreadMode } from '../files/directory-writer.ts';
-import type { FsyncWaits } from '../files/fsync-waits.ts';
 import type { JournalLimits } from '../journal/journal-files.ts';
 import type { Log } from '../log/log.ts';
 import type { StorageDependencies } from '../log/log-context.ts';
@@ -115,7 +114,6 @@ export interface LogDirectoryState {
   readonly isFull?: boolean;
   /** A write has made no progress for some seconds. */
   readonly isStalled?: boolean;
-  readonly fsyncWaits: Readonly<Omit<FsyncWaits, 'record'>>;
   readonly logs: readonly Log[];
   /** The logs that are not open yet, by partition name. An entry is removed when its log is opened. */
   readonly unopened: ReadonlyMap<string, UnopenedLog>;

@@ -28,6 +28,7 @@ import { isOutOfDescriptors } from '../files/descriptor-shortage.ts';
 import { DirectoryFiles } from '../files/directory-files.ts';
 import { DirectoryWriter, HANG_MS } from '../files/directory-writer.ts';
 import { isFullDisk } from '../files/disk-space.ts';
+import type { FsyncWaits } from '../files/fsync-waits.ts';
 import { routeFiles } from '../files/route-files.ts';
 import type { Log } from '../log/log.ts';
 import type { LogDependencies } from '../log/log-context.ts';
@@ -809,11 +810,15 @@ export class LogManager {
       failure: directory.failure,
       isFull: directory.reserve.isFull,
       isStalled: directory.writer.isStalled,
-      fsyncWaits: directory.fsyncWaits,
       logs: [...directory.logs.values()],
       unopened: directory.unopened,
       futures: this.#moves.into(directory),
     }));
+  }
+
+  /** By the path of each online directory. */
+  fsyncWaits(): (readonly [string, Readonly<Omit<FsyncWaits, 'record'>>])[] {
+    return this.#directories.filter(({ online }) => online).map(({ path, fsyncWaits }) => [path, fsyncWaits]);
   }
 
   /** The offset below which both the partition's log and its future log, if it is being moved, are compacted. */

@@ -47,7 +47,7 @@ describe('a commit', () => {
     const sendToAll = () => world.run(Promise.all(logs.map((log) => world.send(log, 'second'))));
     assert.deepEqual(await world.syncsOf(sendToAll), ['sluice-journal-a']);
     assert.deepEqual([logs[0].committableOffset, logs[0].recoveryPoint], [2, 0]);
-    assert.equal(world.manager.directories()[0].fsyncWaits.count, 2 * logs.length);
+    assert.equal(world.manager.fsyncWaits()[0][1].count, 2 * logs.length);
     await world.losePowerAndStart();
     for (const topic of topics) assert.deepEqual(world.values(topic), ['first', 'second']);
   });

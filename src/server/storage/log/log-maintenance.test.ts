@@ -69,7 +69,8 @@ test('retention deletes a segment exactly at its limit, and logs why', () => {
     const { log, messages } = filledLog(9, config);
     assert.equal(log.maintenance.applyRetention(FIRST_TIMESTAMP + 10, upTo), count);
     assert.deepEqual(messages, [{ message: 'Deleting segments', reason, count, upTo: 4 * count }]);
-    assert.deepEqual(log.maintenance.newestSegmentStarts(1), { count: 3 - count, starts: [8] });
+    const newest = log.maintenance.newestSegments(1);
+    assert.deepEqual([newest.count, newest.starts], [3 - count, [8]]);
     assert.equal(log.maintenance.firstActiveTimestamp(), FIRST_TIMESTAMP + 8);
   }
 });

@@ -284,10 +284,15 @@ export class LogMaintenance {
     }));
   }
 
-  /** The number of local segments, and the base offsets of the last `limit`. */
-  newestSegmentStarts(limit: number): { readonly count: number; readonly starts: Offset[] } {
+  /** The number of local segments, and the base offsets and sizes of the last `limit`. */
+  newestSegments(limit: number): { readonly count: number; readonly starts: Offset[]; readonly sizes: number[] } {
     const { all } = this.#log.segments;
-    return { count: all.length, starts: all.slice(-limit).map(({ baseOffset }) => baseOffset) };
+    const newest = all.slice(-limit);
+    return {
+      count: all.length,
+      starts: newest.map(({ baseOffset }) => baseOffset),
+      sizes: newest.map(({ size }) => size),
+    };
   }
 
   /** Reads what a copy of a closed segment needs. Undefined if the segment is gone. Rejects if it is damaged. */

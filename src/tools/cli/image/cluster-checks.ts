@@ -3,10 +3,11 @@ import { Admin } from '../../../client/public/admin/admin.ts';
 import { formatEndpoint } from '../../../common/base/endpoint.ts';
 import { SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
+import { countHiddenReplicas, describeHiddenReplicas } from '../../inspect/cluster/hidden-replicas.ts';
 import { waitUntilReady } from '../commands/wait/wait-until-ready.ts';
 import { numberList, wholeNumber } from '../input/arguments.ts';
 import { apiName } from '../output/api-names.ts';
-import { printLine } from '../output/output.ts';
+import { printLine, printMessage } from '../output/output.ts';
 import { choice, Flags, usageError } from './flags.ts';
 import { connectionOf, connectWhenReady } from './tool-connection.ts';
 
@@ -52,6 +53,11 @@ export async function checkScaleDown(args: readonly string[]): Promise<void> {
     const count = partitions.filter(({ replicas }) => replicas.includes(id)).length;
     return count === 0 ? [] : [`broker ${id} still has ${formatCounted(count, 'replica')}`];
   });
+  for (const id of removed) {
+    const hidden = await countHiddenReplicas(cluster, id);
+    if (hidden === undefined) printMessage(describeHiddenReplicas(id, hidden));
+    else if (hidden > 0) problems.push(describeHiddenReplicas(id, hidden));
+  }
   if (problems.length === 0) return;
   throw new SluiceError('BROKER_HOLDS_REPLICAS', problems.join('\n'), {
     remedy: `Remove one broker at a time, and drain it first: sluice cluster drain ${removed.at(-1)} --execute --watch`,

@@ -11,6 +11,7 @@ import { type PartitionOutline, sluiceQuery } from '../../../common/protocol/api
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 
 const FIRST_VERSION = 5;
+const MAX_PARTITIONS_PER_REQUEST = 100;
 /** Kafka's special timestamps, and the first version of ListOffsets that has each. */
 const PLACES = {
   latest: { timestamp: -1, since: 0 },
@@ -41,8 +42,13 @@ export async function readOutlines(
       ofOtherBrokers.push(...led);
       return [];
     }
-    const request = { outlineTopic: topic, outlinePartitions: led.map(({ partition }) => partition) };
-    return (await connection.request(sluiceQuery, request)).outlines ?? [];
+    const outlines: PartitionOutline[] = [];
+    for (let from = 0; from < led.length; from += MAX_PARTITIONS_PER_REQUEST) {
+      const outlinePartitions = led.slice(from, from + MAX_PARTITIONS_PER_REQUEST).map(({ partition }) => partition);
+      const response = await connection.request(sluiceQuery, { outlineTopic: topic, outlinePartitions });
+      outlines.push(...(response.outlines ?? []));
+    }
+    return outlines;
   };
   const found = await Promise.all(
     [...leaders].map((id) => unlessSilent(cluster, id, () => askLeader(id)).catch(recoverWith([]))),
@@ -85,6 +91,7 @@ export async function outlinesFromOffsets(
       endOffset,
       segmentCount: 0,
       segmentStarts: [],
+      segmentBytes: [],
       followers,
     };
   });

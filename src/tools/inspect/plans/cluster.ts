@@ -7,6 +7,7 @@ import { Admin } from '../../../client/public/admin/admin.ts';
 import { availableBrokers } from '../../../client/public/admin/cluster-state.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { type BrokerId, partitionName, type TopicPartition } from '../../../common/base/units.ts';
+import { hiddenReplicaWarnings } from '../cluster/hidden-replicas.ts';
 import { missingAlterPermission } from './cluster-access.ts';
 import { whoLosesData } from './data-loss.ts';
 import type { Plan } from './plan.ts';
@@ -79,11 +80,14 @@ export async function planUnregistration(cluster: Cluster, id: BrokerId): Promis
   const isUp = availableBrokers(await admin.describeCluster()).includes(id);
   return {
     action: `remove broker ${id} from the cluster`,
-    warnings: await replicaLossWarnings(
-      cluster,
-      offline,
-      `Broker ${id} may have the only copy of some records. Until it returns, clients can no longer read or write`,
-    ),
+    warnings: [
+      ...(await replicaLossWarnings(
+        cluster,
+        offline,
+        `Broker ${id} may have the only copy of some records. Until it returns, clients can no longer read or write`,
+      )),
+      ...(await hiddenReplicaWarnings(cluster, id)),
+    ],
     refusal: await missingAlterPermission(cluster),
     identity: { [`broker ${id}`]: [isUp, held.length > 0, offline.length] },
   };

@@ -30,6 +30,8 @@ export interface EffectLoss {
   /** Without these limits, any record may be lost. */
   readonly olderThanMs?: number;
   readonly beyondBytes?: number;
+  /** Only the records that have left the brokers' disks are lost. */
+  readonly isTierOnly?: boolean;
 }
 
 interface TopicState extends Transition {
@@ -101,7 +103,7 @@ function* retention(state: Transition): Generator<Effect> {
     };
   }
   if (turnsOff(state, 'remote.storage.enable')) {
-    const loss = { cause: 'retention', summary: 'those that are only in tiered storage' } as const;
+    const loss = { cause: 'retention', summary: 'those that are only in tiered storage', isTierOnly: true } as const;
     yield { text: 'records that are only in tiered storage will be deleted', loss };
   }
 }

@@ -24,10 +24,11 @@ import {
   TOPIC_CONFIGS,
   topicEffects,
 } from './config-effects.ts';
+import { configHazard } from './config-hazard.ts';
 import { readOverrides, readTransition, type Transition } from './config-transitions.ts';
-import { groupsBehindRetention, readersOf, whoLosesData } from './data-loss.ts';
+import { readersOf, whoLosesData } from './data-loss.ts';
 import { whoseWritesFail } from './lost-access.ts';
-import { countedNames, nameList } from './name-list.ts';
+import { nameList } from './name-list.ts';
 import type { Plan, Target } from './plan.ts';
 import { topicIdentity } from './preview.ts';
 import { rejectionOf } from './rejections.ts';
@@ -42,6 +43,11 @@ interface AffectedTopic {
 }
 
 const MAX_SHOWN_TOPICS = 50;
+const RETENTION_CONFIGS: ReadonlySet<string | undefined> = new Set([
+  'retention.ms',
+  'retention.bytes',
+  'cleanup.policy',
+]);
 const UNKNOWN_EFFECT =
   'The current configs cannot be read, so it is unknown whether this deletes records or blocks clients.';
 
@@ -73,9 +79,9 @@ export async function planConfigChange(
   const admin = new Admin(cluster);
   const transition = await readTransition(admin, change, relevant).catch(recoverWith(undefined));
   const topics = transition && (await affectedTopics(cluster, change, transition).catch(recoverWith(undefined)));
-  const changesRetention = changed.some((name) => relevant.get(name) === 'retention.ms');
   const validate = () => rejectionOf(admin.alterConfigs([change], { validateOnly: true }).then(allOrThrow));
   if (transition === undefined || topics === undefined) {
+    const changesRetention = changed.some((name) => RETENTION_CONFIGS.has(relevant.get(name)));
     const mayDelete = changesRetention && (await validate()) === undefined;
     return { action, [mayDelete ? 'warnings' : 'consequences']: [UNKNOWN_EFFECT] };
   }
@@ -109,11 +115,9 @@ export async function planConfigChange(
   const shown = shrinking.length > MAX_SHOWN_TOPICS ? ` (${MAX_SHOWN_TOPICS} are shown)` : '';
   const where = type === 'topic' ? change.name : `${formatCounted(shrinking.length, 'topic')}${shown}, and in new ones`;
   const plan = { action: `keep fewer records in ${where}`, warnings, identity };
-  if (!countsRecords && changesRetention && readers !== undefined) {
-    const tooOld = losses.filter(({ olderThanMs }) => olderThanMs !== undefined);
-    const behind = await groupsBehindRetention(cluster, tooOld, readers);
-    const hazard = `unread records of ${countedNames(behind, 'group')} are already older than the new retention time`;
-    if (behind.length > 0) return { ...plan, hazard };
+  if (!countsRecords && readers !== undefined) {
+    const hazard = await configHazard(cluster, shrinking, { losses, readers });
+    if (hazard !== undefined) return { ...plan, hazard };
   }
   if (!countsRecords || shrinking.length === 0) return plan;
   const limits = shrinking.flatMap(({ effects }) => effects.filter(deletesRecords).map(({ loss }) => loss!));

@@ -8,6 +8,7 @@ import { SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { type BrokerId, partitionName } from '../../../common/base/units.ts';
 import { beforeReassignments, enabledBalancer, ongoingBeside, whyUndone } from '../cluster/beside-balancer.ts';
+import { hiddenReplicaWarnings } from '../cluster/hidden-replicas.ts';
 import { readCordonedBrokers } from '../cluster/replica-sizes.ts';
 import { missingAlterPermission } from './cluster-access.ts';
 import type { Plan } from './plan.ts';
@@ -47,6 +48,7 @@ export async function planBrokerDrain(cluster: Cluster, id: BrokerId): Promise<D
   });
   return {
     ...plan,
+    warnings: [...(await hiddenReplicaWarnings(cluster, id)), ...(plan.warnings ?? [])],
     targets,
     // One entry, because a broker can have too many partitions for a digest of each.
     identity: { [`the plan to ${action}`]: [plan.identity, targets] },

@@ -7,9 +7,9 @@ import { readOutlines } from '../cluster/read-outlines.ts';
 import type { EffectLoss } from './config-effects.ts';
 import type { DataLoss } from './data-loss.ts';
 
-export type RetentionLoss = DataLoss & Pick<EffectLoss, 'olderThanMs' | 'beyondBytes'>;
+export type RetentionLoss = DataLoss & Pick<EffectLoss, 'olderThanMs' | 'beyondBytes' | 'isTierOnly'>;
 
-interface LimitedTopic {
+export interface LimitedTopic {
   readonly topic: string;
   readonly layout: readonly PartitionInfo[];
 }

@@ -1,5 +1,5 @@
 /**
- * SluiceQuery (21324), versions 0-9: data that the web console, CLI and balancer need from a broker and that Kafka's
+ * SluiceQuery (21324), versions 0-10: data that the web console, CLI and balancer need from a broker and that Kafka's
  * APIs do not provide.
  */
 
@@ -14,6 +14,7 @@ import {
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { ResourceType } from '../../../../common/security/acl-types.ts';
 import { Operation } from '../../../../common/security/operations.ts';
+import { REJECTED_RECORDS } from '../../../system/rejections.ts';
 import type { BrokerServices } from '../../services.ts';
 import { handler } from '../handler.ts';
 import { nodeVersions } from '../node-versions.ts';
@@ -34,6 +35,7 @@ const PERMISSIONS: readonly RequiredPermission[] = [
   // The sample consists of what DescribeLogDirs and ListOffsets return.
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsConsoleSample'] === true }),
   onCluster(Operation.describe, { appliesTo: (request) => request['wantsBytesRead'] === true }),
+  onCluster(Operation.describe, { appliesTo: (request) => (request['hiddenReplicasOf'] as number) >= 0 }),
   onCluster(Operation.describeConfigs, { appliesTo: (request) => request['clientMetrics'] !== null }),
   onCluster(Operation.clusterAction, { appliesTo: (request) => request['wantsLoad'] === true }),
   // Like DescribeLogDirs and ListPartitionReassignments, it names partitions of all topics.
@@ -54,21 +56,24 @@ const PERMISSIONS: readonly RequiredPermission[] = [
   },
 ];
 
+type MayDescribe = (topic: string) => boolean;
+
 export const handleSluiceQuery = (services: BrokerServices) =>
   handler(
     sluiceQuery,
     PERMISSIONS,
-    async (request, { connection }): Promise<SluiceQueryResponse> => {
+    async (request, { connection, access }): Promise<SluiceQueryResponse> => {
       const versions = request.wantsVersion ? await nodeVersions(services, request.wantsControllerVersions) : null;
       if (!services.rolesOf(connection.listenerName).broker) return { nodeVersions: versions };
       const { wantsConsoleSample, clientMetrics, addressTicket, wantsLoad, wantsBalancer, wantsPreview } = request;
-      const { catalogFile, tierQuestion, wantsProblems, outlineTopic, wantsBytesRead } = request;
+      const { catalogFile, tierQuestion, wantsProblems, outlineTopic, wantsBytesRead, hiddenReplicasOf } = request;
       const isAboutTier = request.wantsTier || catalogFile !== null || tierQuestion !== null;
       const isAboutLogs = isAboutTier || outlineTopic !== null;
       // These are not handled while the broker serves no clients, because its ACLs may be out of date.
       if (
         (wantsConsoleSample ||
           wantsBytesRead ||
+          hiddenReplicasOf >= 0 ||
           clientMetrics !== null ||
           wantsLoad ||
           wantsBalancer ||
@@ -81,11 +86,13 @@ export const handleSluiceQuery = (services: BrokerServices) =>
       const { linkProbe } = request;
       if (linkProbe?.hasReceivedEcho) services.replicas.reachability.recordProbe(linkProbe.brokerId);
       const tickets = services.addressTickets;
+      const mayDescribe: MayDescribe = (topic) => access.has(Operation.describe, ResourceType.topic, topic);
       return {
         linkEcho: linkProbe && LINK_ECHO,
         nodeVersions: versions,
         consoleSample: wantsConsoleSample ? (services.consoleSample() ?? null) : null,
         bytesRead: wantsBytesRead ? bytesReadOf(services) : null,
+        hiddenReplicas: hiddenReplicasOf < 0 ? -1 : countHiddenReplicas(hiddenReplicasOf, mayDescribe, services),
         ...(clientMetrics && clientsWith(clientMetrics, services)),
         ...(outlineTopic !== null && (await outlinesOf(outlineTopic, request.outlinePartitions ?? [], services))),
         disks: wantsLoad ? await services.balancer.localLoad() : null,
@@ -97,7 +104,7 @@ export const handleSluiceQuery = (services: BrokerServices) =>
         catalogChunk:
           catalogFile && (services.tier?.context.catalog.readFile(catalogFile.partition, catalogFile.position) ?? null),
         ...(tierQuestion && (await services.tier?.watch.verify(tierQuestion))),
-        problems: wantsProblems ? await problemsOf(request.problemsOf, services) : null,
+        problems: wantsProblems ? await problemsOf(request.problemsOf, mayDescribe, services) : null,
         ticketAddress:
           addressTicket &&
           (addressTicket.isFromBroker
@@ -117,14 +124,24 @@ function bytesReadOf({ replicas }: BrokerServices): SluiceQueryResponse['bytesRe
   );
 }
 
+function countHiddenReplicas(id: BrokerId, mayDescribe: MayDescribe, { quorum }: BrokerServices): number {
+  let count = 0;
+  for (const { name, partitions } of quorum.image().topics.byName.values())
+    if (!mayDescribe(name)) count += partitions.filter(({ replicas }) => replicas.includes(id)).length;
+  return count;
+}
+
 /** A negative ID means this broker. Null if the other broker does not respond. */
 async function problemsOf(
   id: BrokerId,
+  mayDescribe: MayDescribe,
   { problems, nodes }: BrokerServices,
 ): Promise<readonly ReportedProblem[] | null> {
-  if (id < 0) return await problems.inspect();
+  if (id < 0) return await problems.inspect(mayDescribe);
   try {
-    return (await nodes.brokers.request(id, sluiceQuery, { wantsProblems: true }, RELAYED_REQUEST)).problems;
+    const relayed = await nodes.brokers.request(id, sluiceQuery, { wantsProblems: true }, RELAYED_REQUEST);
+    // The other broker has applied this broker's permissions, not the client's.
+    return relayed.problems?.filter(({ check }) => check !== REJECTED_RECORDS.check) ?? null;
   } catch (error) {
     if (error instanceof SluiceError) return null;
     throw error;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { override } from '../../../replication/follower/replica-host.test-support.ts';
 import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import { ProduceBroker, records } from './produce.test-support.ts';
@@ -107,4 +108,21 @@ test("a log's backpressure pauses the connection after the append", async () => 
   const broker = new ProduceBroker();
   override(broker.partitions[0].log.backpressure, { pauseAfterAppend: () => new Promise(() => undefined) });
   assert.deepEqual([await broker.resultsOf({ 0: records() }), broker.counts.pauses], [[0], 1]);
+});
+
+test('rejected records are reported without their content, and evict no rejection of a limit', async () => {
+  const broker = new ProduceBroker();
+  const { rejections, topicSchemas } = broker.services;
+  const limit = { subject: 'new groups', reason: 'full', remedy: 'Wait.' };
+  rejections.record(limit);
+  configure(broker.partitions[0], { maxMessageBytes: 100 });
+  for (let index = 0; index < 150; index++) await broker.send({ 0: records({}, 200) }, { clientId: `app-${index}` });
+  await broker.send({ 3: records() }, { clientId: 'of-another-leader' });
+  const quoting = { errorCode: ErrorCode.INVALID_RECORD, message: 'secret', recordErrors: [] };
+  Object.assign(topicSchemas, { demandOf: () => ({}), check: () => [quoting] });
+  await broker.send({ 1: records() }, { clientId: 'typed' });
+  const invalid = rejections.recentInvalid().map(({ topic, clientId, reason }) => `${topic} ${clientId} ${reason}`);
+  assert.deepEqual([rejections.recent(), invalid.length], [[limit], 100]);
+  assert.match(invalid.at(-2), /^t app-149 MESSAGE_TOO_LARGE: .*max\.message\.bytes/);
+  assert.equal(invalid.at(-1), 't typed INVALID_RECORD: a record failed schema validation');
 });

@@ -14,6 +14,7 @@ import { producerRejection } from '../../admission/producer-rejection.ts';
 import { CLIENT_SOFTWARE } from '../../client-metrics/client-metrics.ts';
 import type { RequestUsage } from '../../quotas/client-quotas.ts';
 import type { PartitionWrite, ProduceOperation } from './produce-operation.ts';
+import { reportRejectedRecords } from './rejected-records.ts';
 
 /** An append takes some tens of microseconds, and the first one of a log several times as long. */
 const MAX_PARTITIONS_PER_TURN = 256;
@@ -62,6 +63,7 @@ function append(operation: ProduceOperation, write: PartitionWrite): void {
   if (typeof target === 'number') operation.delayedProduce.reject(response, rejection(target));
   else appendToPartition(operation, write, target);
   if (response.errorCode === ErrorCode.NONE) return;
+  reportRejectedRecords(operation, write);
   // Whatever prevents the partition from being found, such as a log that cannot be created yet, may resolve at any moment.
   const errorCode = typeof target === 'number' ? ErrorCode.NOT_LEADER_OR_FOLLOWER : response.errorCode;
   operation.dependencies.earlyBatches.recordRejection(

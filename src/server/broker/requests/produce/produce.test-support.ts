@@ -7,6 +7,7 @@ import { Reader } from '../../../../common/protocol/reader.ts';
 import { buildBatch } from '../../../../common/records/builder.ts';
 import { SessionSlots } from '../../../connections/session-slots.ts';
 import { ReplicaHost, TOPIC_ID } from '../../../replication/follower/replica-host.test-support.ts';
+import { Rejections } from '../../../system/rejections.ts';
 import { CLOSE, NO_REPLY } from '../handler.ts';
 import { handleProduce } from './produce.ts';
 
@@ -52,6 +53,7 @@ export class ProduceBroker extends ReplicaHost {
     },
     topicSchemas: { demandOf: () => null },
     transactionVerifier: {},
+    rejections: new Rejections(this.clock),
     stateLimits: {
       producers: { tryTake: () => true },
       // Memory is always short, so a waiting request pauses its connection.

@@ -98,6 +98,16 @@ export const METRICS = {
     '1 if a write has made no progress for 3 seconds.',
     DIRECTORY,
   ),
+  fsyncWaits: counter(
+    'sluice_log_directory_fsync_waits_total',
+    'Commits that have waited for an fsync, counted once for each partition.',
+    DIRECTORY,
+  ),
+  fsyncWaitTime: counter(
+    'sluice_log_directory_fsync_wait_seconds_total',
+    'Total time that those commits have waited. Divide its rate by that of their number to get the average.',
+    DIRECTORY,
+  ),
   diskFree: gauge(
     'sluice_log_directory_free_bytes',
     'Usable disk space in bytes. Reported for each log directory and for metadata.log.dir.',

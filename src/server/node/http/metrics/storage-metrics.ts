@@ -26,6 +26,7 @@ export class StorageMetrics {
     const ofDirectory = (metric: Metric, read: (directory: LogDirectoryState) => number | boolean): Family =>
       family(metric, directories, (directory) => [[directory.path], Number(read(directory))]);
     const volumes = [...this.#volumes];
+    const fsyncWaits = logs.fsyncWaits();
     const { cleaner } = logs;
     const uncleanable = (directory: LogDirectoryState) => directory.logs.filter((log) => cleaner?.hasGivenUp(log));
     const longestHeldMs = (longest: number, log: Log): number => Math.max(longest, cleaner?.heldMs(log) ?? 0);
@@ -34,6 +35,8 @@ export class StorageMetrics {
       ofDirectory(METRICS.directoryOffline, ({ online }) => !online),
       ofDirectory(METRICS.directoryFull, ({ isFull }) => isFull === true),
       ofDirectory(METRICS.directoryStalled, ({ isStalled }) => isStalled === true),
+      family(METRICS.fsyncWaits, fsyncWaits, ([path, { count }]) => [[path], count]),
+      family(METRICS.fsyncWaitTime, fsyncWaits, ([path, { totalMs }]) => [[path], totalMs / 1000]),
       family(METRICS.diskFree, volumes, ([path, { usableBytes }]) => [[path], usableBytes]),
       family(METRICS.diskSize, volumes, ([path, { totalBytes }]) => [[path], totalBytes]),
       family(METRICS.strayBytes, [...this.#strayBytes], ([path, bytes]) => [[path], bytes]),

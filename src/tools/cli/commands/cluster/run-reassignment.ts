@@ -23,6 +23,11 @@ import {
   ongoingBeside,
   whyUndone,
 } from '../../../inspect/cluster/beside-balancer.ts';
+import {
+  countHiddenReplicas,
+  describeHiddenReplicas,
+  HIDDEN_REPLICAS_REMEDY,
+} from '../../../inspect/cluster/hidden-replicas.ts';
 import { whyUnknown } from '../../../inspect/plans/drain.ts';
 import {
   dropsReplicas,
@@ -89,12 +94,15 @@ export async function runReassignment(
   }
   if (!options.execute) {
     if (moves.length + directories.length > 0) printMessage(planMessage(options));
+    if (drainedId !== undefined) await checkHiddenReplicas(cluster, drainedId);
     return;
   }
   await startReassignments(admin, plan, { throttle, brokers: state.brokers, onOutcomes: reportFailures });
   if (options.watch) await watch(moves);
-  else if (moves.length > 0) printMessage('The reassignment has started. Run the command with --watch to follow it.');
-  else if (drainedId !== undefined) await checkDrained(admin, drainedId);
+  else if (moves.length > 0) {
+    printMessage('The reassignment has started. Run the command with --watch to follow it.');
+    if (drainedId !== undefined) await checkHiddenReplicas(cluster, drainedId);
+  } else if (drainedId !== undefined) await checkDrained(cluster, drainedId);
 }
 
 /** A new plan would conflict with the reassignment in progress, so the command either watches that one or fails. */
@@ -203,15 +211,26 @@ async function watchUntilReassigned(
   }
   for (const outcome of await admin.electLeaders('preferred')) if (!outcome.ok) printMessage(outcome.error.message);
   if (drainedId === undefined) printMessage('all replicas are in place');
-  else await checkDrained(admin, drainedId);
+  else await checkDrained(cluster, drainedId);
 }
 
-async function checkDrained(admin: Admin, id: BrokerId): Promise<void> {
-  const { partitions } = await readClusterState(admin, { sizes: false });
+/** Fails the command if the broker has replicas that this user cannot move. Returns true if it is known to have none. */
+async function checkHiddenReplicas(cluster: Cluster, id: BrokerId): Promise<boolean> {
+  const count = await countHiddenReplicas(cluster, id);
+  if (count === 0) return true;
+  const [message, remedy] = [describeHiddenReplicas(id, count), HIDDEN_REPLICAS_REMEDY];
+  if (count === undefined) printMessage(`${message}. ${remedy}`);
+  else reportError(new SluiceError('BROKER_NOT_DRAINED', message, { remedy }));
+  return false;
+}
+
+async function checkDrained(cluster: Cluster, id: BrokerId): Promise<void> {
+  const { partitions } = await readClusterState(new Admin(cluster), { sizes: false });
   const left = partitions.filter(({ replicas }) => replicas.includes(id));
   const [first] = left;
   if (first === undefined) {
-    printMessage(`broker ${id} has no replicas left: stop it, then run \`sluice cluster unregister ${id}\``);
+    if (await checkHiddenReplicas(cluster, id))
+      printMessage(`broker ${id} has no replicas left: stop it, then run \`sluice cluster unregister ${id}\``);
     return;
   }
   const count = formatCounted(left.length, 'replica');

@@ -3,6 +3,11 @@
 import { Admin } from '../../../../client/public/admin/admin.ts';
 import { availableBrokers } from '../../../../client/public/admin/cluster-state.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
+import {
+  countHiddenReplicas,
+  describeHiddenReplicas,
+  HIDDEN_REPLICAS_REMEDY,
+} from '../../../inspect/cluster/hidden-replicas.ts';
 import { planUnregistration } from '../../../inspect/plans/cluster.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -30,6 +35,11 @@ export async function unregisterBroker(broker: string, options: UnregisterOption
       remedy: `Move them to other brokers (sluice cluster drain ${id} --execute --watch), or use --force.`,
     });
   }
+  const hidden = options.force ? 0 : ((await countHiddenReplicas(cluster, id)) ?? 0);
+  if (hidden > 0)
+    throw new SluiceError('BROKER_HOLDS_REPLICAS', describeHiddenReplicas(id, hidden), {
+      remedy: HIDDEN_REPLICAS_REMEDY,
+    });
   if (!(await approve(options, () => planUnregistration(cluster, id), 'terminal', 'warn'))) return;
   await admin.unregisterBroker(id);
   printRows([{ broker: id, unregistered: true }], { json: options.json, columns: ['broker', 'unregistered'] });
