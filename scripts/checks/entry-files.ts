@@ -119,7 +119,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     cluster/* field-filter/field-filter lag/blocking-transactions lag/lag-times lag/stuck-groups
     record-text/csv-header record-text/csv-reader record-text/input-limits record-text/input-record record-text/until-aborted
     record-text/json-escapes record-text/json-line record-text/json-record views/group views/queue views/quotas
-    views/dead-letters
+    views/dead-letters record-text/workbooks
     views/reassignment-throughput views/reassignment-progress record-text/csv-line record-text/csv-report
     views/transaction plans/* record-text/input-reader record-text/is-text record-text/unchecked-patterns search/*`,
   'tools/repair': `*`,

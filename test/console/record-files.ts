@@ -49,9 +49,10 @@ export function testImport(context: Context): void {
     await chooseFile(page, 'my notes.txt', 'one\r\n\r\ntwo');
     assert.match(await page.apply('Import'), /^sluice produce lines 'my notes.txt' --brokers \S+$/);
     // The browser is still sending the file when the console finds the fault.
-    await chooseFile(page, 'wrong.jsonl', `{"value":"three"}\n{oops\n${'{"value":"more"}\n'.repeat(500_000)}`);
+    const beyondPreview = `{"value":"three"}${'\n'.repeat(70_000)}{oops\n`;
+    await chooseFile(page, 'wrong.jsonl', beyondPreview + '{"value":"more"}\n'.repeat(500_000));
     await page.button('Import').click();
-    assert.match((await page.page.getByRole('alert').textContent())!, /line 2/i);
+    assert.match((await page.page.getByRole('alert').textContent())!, /line 70001/i);
     assert.deepEqual(
       (await served.broker.records('lines')).map(({ value }) => value),
       ['one', 'two', 'three'],

@@ -49,7 +49,16 @@ it('sends nothing from a CSV file with a bad row, or with options that do not ap
   await assertRejected([file('bad.csv', 'a,b\n1,"x\ny"\n2\n'), '-f', 'csv'], /bad.csv:4: .*nothing was sent/);
   await assertRejected(['-f', 'csv'], /--rows records.*--rows objects/s, 'key,value\na,1\n');
   await assertRejected(['--key-column', 'a'], /need --format csv/, 'a\n');
-  await assertRejected(['-f', 'csv', '-D', ';'], /first row of a CSV file determines/, 'a\n');
+  await assertRejected(['-f', 'csv', '-D', ';'], /use --separator/, 'a\n');
+  await assertRejected(['-f', 'csv', '--separator', 'tab'], /--separator.*one character/, 'a\n');
+  await assertRejected([file('book.xlsx', 'PK'), '-f', 'csv'], /Excel workbook.*Save the sheet as CSV/s);
+});
+
+it('asks for --separator if two separators fit', async () => {
+  const args = [file('names.csv', 'Name, Vorname\tBetrag, EUR\nKlein, Anna\t5,00\n'), '-f', 'csv'];
+  await assertRejected(args, /could be "," or "\\t".*--separator/s);
+  await sluice.output(['produce', 'names', ...args, '--separator', '\\t']);
+  assert.equal(await read('names'), '{"Name, Vorname":"Klein, Anna","Betrag, EUR":"5,00"}\n');
 });
 
 const SCHEMAS = {

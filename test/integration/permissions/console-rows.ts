@@ -92,6 +92,8 @@ export const CONSOLE_ROWS: readonly ConsoleRow[] = [
     { records: [{ key: null, value: 'new' }] },
   ),
   row('POST /api/topics/:name=scratch/import?format=jsonl', { needs: ['write topic scratch'] }, { value: 'new' }),
+  // A preview only reads the upload.
+  row('POST /api/topics/:name=scratch/import/preview?format=jsonl', {}, { value: 'new' }),
   // A user can follow and stop only their own imports.
   row('GET /api/topics/:name=scratch/import?id=other', { allowedWith: '404' }),
   row('DELETE /api/topics/:name=scratch/import?id=other', { allowedWith: '404' }),

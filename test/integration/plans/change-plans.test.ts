@@ -15,6 +15,7 @@ import { Site } from '../cli/command-rules/site.ts';
 const WITHOUT_PLAN = [
   'POST /api/topics/:name/records',
   'POST /api/topics/:name/import',
+  'POST /api/topics/:name/import/preview',
   'DELETE /api/topics/:name/import',
   'POST /api/subjects/:name/check',
   'POST /api/queues/:id/jobs',

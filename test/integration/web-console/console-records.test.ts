@@ -12,7 +12,7 @@ import { silentLogger } from '../../../src/common/base/logging/logger.ts';
 import { fc } from '../../../src/common/base/random-tests.test-support.ts';
 import type { Download } from '../../../src/server/http/responses.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/testing/embedded.ts';
-import type { BrowsedRecord, RecordsEvent } from '../../../src/tools/console/api/api-types.ts';
+import type { BrowsedRecord, ImportPreview, RecordsEvent } from '../../../src/tools/console/api/api-types.ts';
 import { recordRoutes } from '../../../src/tools/console/api/records/routes.ts';
 import { SchemaProcesses } from '../../../src/tools/console/api/schemas/schema-processes.ts';
 import { UserSchemas } from '../../../src/tools/console/api/schemas/user-schemas.ts';
@@ -236,6 +236,29 @@ describe("the console's records API", () => {
         message: /line \d: .* UTF-8: .*gr.n/,
       });
     }
+  });
+
+  it('previews the beginning of a file, wherever it is cut off, without writing anything', async () => {
+    const preview = async (file: Buffer, query: object) =>
+      (await call('POST', '/import/preview', 'files', { file, query }).response) as ImportPreview;
+    const before = await stored('files');
+    const values = ['{"id":"1","note":"grün"}', '{"id":"2","note":"a\\nb"}'];
+    for (const encoding of ['utf8', 'utf16le'] as const) {
+      const file = Buffer.from('\ufeffid;note\n1;grün\n2;"a\nb"\n', encoding);
+      for (let length = 0; length <= file.length; length++) {
+        const { records, error } = await preview(file.subarray(0, length), { format: 'csv', partial: '1' });
+        const shown = records.map(({ value }) => value?.text);
+        assert.deepEqual([shown, error], [length === file.length ? values : values.slice(0, shown.length), undefined]);
+      }
+    }
+    const line = '{"key":"k","value":null,"partition":2,"timestamp":5,"headers":{"a":"b"}}\n';
+    const file = Buffer.from(`${line.repeat(30)}{oops\n${line}`);
+    const { records, error } = await preview(file, { format: 'jsonl', partitions: 'keep' });
+    const { key, value, headers, partition, timestamp } = records[0]!;
+    assert.deepEqual([key?.text, value, headers[0]?.value?.text, partition, timestamp], ['k', null, 'b', 2, '5']);
+    assert.equal(records.length, 10);
+    assert.match(error!.message, /^line 31: a line is not JSON/);
+    assert.deepEqual(await stored('files'), before);
   });
 
   it('reports the line of an invalid record and what was already sent', async () => {

@@ -44,15 +44,35 @@ test('the most frequent separator wins, and line endings may be mixed', () => {
   ]);
 });
 
+test('the cells of the first row may have line breaks, whatever the separator is', async () => {
+  const cell = fc.string({ unit: fc.constantFrom('"', ',', ';', '\t', '|', '\r\n', '\n', 'a') });
+  const separators = fc.constantFrom(',', ';', '\t', '|');
+  await fc.assert(
+    fc.property(
+      fc.array(cell, { minLength: 2 }),
+      separators,
+      fc.constantFrom('\n', '\r\n'),
+      (names, separator, end) => {
+        const header = names.map((name) => `"${name.replaceAll('"', '""')}"`).join(separator);
+        assert.deepEqual(parse(`${header}${end}1${separator}2${end}`), [names, ['1', '2']]);
+      },
+    ),
+  );
+  assert.deepEqual(parse('id;"net, gross, tax\n(EUR)"\n1;2'), [
+    ['id', 'net, gross, tax\n(EUR)'],
+    ['1', '2'],
+  ]);
+});
+
 test('a row is limited in size and in cells before it is parsed', () => {
-  const rows = () => new CsvRows({ maxRowBytes: 100_000, maxItems: 1000 });
+  const rows = () => new CsvRows({ limits: { maxRowBytes: 100_000, maxItems: 1000 } });
   assert.throws(() => rows().add(','.repeat(50_000).concat('a')), /too large/);
   assert.throws(() => rows().add('"a'.repeat(20_000)), /too large/);
   assert.deepEqual(rows().add(`"${'""'.repeat(20_000)}"`), ['"'.repeat(20_000)]);
   for (const line of ['', 'a'.repeat(1000)]) {
     const open = rows();
     open.add('"a');
-    assert.throws(() => Array.from({ length: 2000 }, () => open.add(line)), /no closing quote/);
+    assert.throws(() => Array.from({ length: 20_000 }, () => open.add(line)), /no closing quote/);
   }
 });
 
@@ -69,5 +89,6 @@ test('cells with thousands of lines keep every line', () => {
 test('malformed rows are rejected', () => {
   assert.throws(() => parse('a,"b\nc,d'), /no closing quote/);
   assert.throws(() => parse('a,"b\nc,"d"'), /text after its closing quote/);
+  assert.throws(() => parse('a,b,c;"d\n1,2,3"\n'), /stray quote/);
   assert.throws(() => parse('a,b\nc,d\re,f'), /uses CR line endings/);
 });

@@ -2,11 +2,8 @@
 import type * as Papa from 'papaparse';
 import { SluiceError } from '../errors.ts';
 import { loadPackage } from '../process/load-package.ts';
+import { cellCounts, endsInQuotedCell, MAX_EXAMINED_CHARACTERS, separatorOf } from './csv-separator.ts';
 
-/** Spreadsheets choose the separator based on the system locale. On a tie, the one that is rarest in text wins. */
-const SEPARATORS = ['\t', ';', ','];
-/** Text often contains it, so it separates only a header that has none of the others. */
-const PIPE = '|';
 /** A first line that tells Excel the separator. */
 const SEPARATOR_LINE = /^"?sep=([^"]?)"?[,;\t]*$/i;
 /** A shorter line costs little memory, whatever it contains. */
@@ -21,8 +18,19 @@ export interface RowLimits {
   readonly maxItems: number;
 }
 
+export interface CsvRowsOptions {
+  /** Needed unless the whole text is in memory anyway. */
+  readonly limits?: RowLimits;
+  /** Overrides what the file suggests. */
+  readonly separator?: string | undefined;
+  /** For a file without a header. */
+  readonly columnCount?: number | undefined;
+  /** Called if several separators fit the file. Throw to reject it. */
+  readonly onAmbiguous?: (separators: readonly string[]) => void;
+}
+
 /**
- * The first row determines the separator. A quote is special only at the start of a cell, so `12" pipe` is text.
+ * By default, the first row determines the separator. A quote is special only at the start of a cell, so `12" pipe` is text.
  *
  * The library gets one line at a time. Its own streaming has no limit for a row, does not count lines, and joins rows
  * in a file with mixed line endings.
@@ -31,8 +39,12 @@ export class CsvRows {
   /** Undefined if the first row has only one cell. */
   separator: string | undefined;
   readonly #limits: RowLimits;
-  readonly #columnCount: number | undefined;
+  readonly #options: CsvRowsOptions;
   #parser: Papa.Parser | undefined;
+  /** The lines so far of a row that has a say in the separator, and so cannot be parsed until it is complete. */
+  #held = '';
+  /** The other separators that split a comma-separated header, with their cell counts, until the next row is compared. */
+  #rivals: (readonly [string, number])[] = [];
   /** The cells so far of a row whose last cell continues on the next line. */
   #open: string[] | undefined;
   /** The lines that have yet to be appended to the last cell of `#open`. */
@@ -40,26 +52,35 @@ export class CsvRows {
   #characters = 0;
   #items = 0;
 
-  /** Limits are needed unless the whole text is in memory anyway. `columnCount` is for a file without a header. */
-  constructor(limits: RowLimits = { maxRowBytes: Infinity, maxItems: Infinity }, columnCount?: number) {
-    this.#limits = limits;
-    this.#columnCount = columnCount;
+  constructor(options: CsvRowsOptions = {}) {
+    this.#limits = options.limits ?? { maxRowBytes: Infinity, maxItems: Infinity };
+    this.#options = options;
   }
 
   /** Whether the next line continues a quoted cell. */
   get isOpen(): boolean {
-    return this.#open !== undefined;
+    return this.#open !== undefined || this.#held !== '';
   }
 
   /** Takes a line without its LF. Returns the cells if the line ends a row that is not empty. Throws BAD_INPUT. */
   add(line: string): string[] | undefined {
-    const text = line.endsWith('\r') ? line.slice(0, -1) : line;
+    const isDecided = this.#parser !== undefined && this.#rivals.length === 0;
+    const complete = isDecided ? line : this.#completeRow(line);
+    if (complete === undefined) return undefined;
+    const text = complete.endsWith('\r') ? complete.slice(0, -1) : complete;
+    if (this.#rivals.length > 0) this.#compareRivals(text);
     const parser = this.#parser ?? this.#begin(text);
-    if (parser === undefined) return undefined;
+    return parser === undefined ? undefined : this.#parse(parser, complete, text);
+  }
+
+  /** `text` is `line` without a final CR. */
+  #parse(parser: Papa.Parser, line: string, text: string): string[] | undefined {
     this.#checkSize(line);
     const open = this.#open;
     const { data, errors }: Papa.ParseResult<string[]> = parser.parse(open ? `"${text}` : text, 0, false);
     const cells = data[0] ?? [];
+    // The held lines were several rows, so the quote that joined them did not begin a cell.
+    if (data.length > 1) throw malformed('a cell has a stray quote');
     if (text.includes('\r')) checkCarriageReturns(text, cells, open !== undefined);
     if (errors[0]?.code === 'InvalidQuotes') throw malformed('a quoted cell has text after its closing quote');
     // The library returns an unterminated cell as it is written.
@@ -81,15 +102,47 @@ export class CsvRows {
     if (this.isOpen) throw malformed('a quoted cell has no closing quote');
   }
 
+  /** Joins the lines of a row, as far as they are examined. Returns undefined until then. */
+  #completeRow(line: string): string | undefined {
+    const row = this.#held + line;
+    const continues =
+      this.#options.separator === undefined &&
+      row.length < MAX_EXAMINED_CHARACTERS &&
+      endsInQuotedCell(this.#held === '' ? line : `"${line}`);
+    this.#held = continues ? `${row}\n` : '';
+    return continues ? undefined : row;
+  }
+
   /** Returns undefined for a line before the first row. */
   #begin(text: string): Papa.Parser | undefined {
     if (/^[\s,;|]*$/.test(text)) return undefined;
     const named = SEPARATOR_LINE.exec(text);
     if (named?.[1] === '') return undefined;
-    this.separator = named?.[1] ?? separatorOfData(text, this.#columnCount) ?? separatorOf(text);
+    this.separator = this.#options.separator ?? named?.[1] ?? this.#chooseSeparator(text);
     const { Parser } = loadPackage('papaparse') as typeof Papa;
     this.#parser = new Parser({ delimiter: this.separator ?? ',', newline: '\n' });
     return named === null ? this.#parser : undefined;
+  }
+
+  #chooseSeparator(row: string): string | undefined {
+    const { columnCount, onAmbiguous } = this.#options;
+    const [mostFrequent, counts] = [separatorOf(row), [...cellCounts(row)]];
+    if (columnCount === undefined) {
+      // Names and amounts often contain commas.
+      if (mostFrequent === ',') this.#rivals = counts.filter(([separator]) => separator !== ',');
+      return mostFrequent;
+    }
+    // In data, the most frequent one may be a decimal comma.
+    const fitting = counts.filter(([, count]) => count === columnCount).map(([separator]) => separator);
+    if (fitting.length > 1) onAmbiguous?.(fitting);
+    return fitting[0] ?? mostFrequent;
+  }
+
+  #compareRivals(row: string): void {
+    if (/^[\s,"]*$/.test(row)) return;
+    const counts = cellCounts(row);
+    const fitting = this.#rivals.splice(0).filter(([separator, count]) => counts.get(separator) === count);
+    if (fitting.length > 0) this.#options.onAmbiguous?.([',', ...fitting.map(([separator]) => separator)]);
   }
 
   #checkSize(line: string): void {
@@ -100,27 +153,6 @@ export class CsvRows {
     if (this.isOpen) throw malformed('a quoted cell has no closing quote within the size limit for a row');
     throw new SluiceError('BAD_INPUT', 'the row is too large', { remedy: 'Check that the file is CSV.' });
   }
-}
-
-/** The most frequent separator outside of quotes. */
-function separatorOf(row: string): string | undefined {
-  const start = row.slice(0, LONG_LINE_CHARACTERS);
-  const betweenPipes = start.replace(/(?<=^|\|)(?:"[^"]*")+/g, '');
-  if (!/[,;\t]/.test(betweenPipes)) return betweenPipes.includes(PIPE) ? PIPE : undefined;
-  const bare = start.replace(/(?<=^|[,;\t])(?:"[^"]*")+/g, '');
-  const counts = SEPARATORS.map((separator) => bare.split(separator).length - 1);
-  const most = Math.max(...counts);
-  return most === 0 ? undefined : SEPARATORS[counts.indexOf(most)];
-}
-
-/** The separator that gives the right number of cells. In data, the most frequent one may be a decimal comma. */
-function separatorOfData(row: string, columnCount = 1): string | undefined {
-  if (columnCount === 1) return undefined;
-  const bare = row.slice(0, LONG_LINE_CHARACTERS).replace(/(?<=^|[,;\t|])(?:"[^"]*")+/g, '');
-  const fitting = [...SEPARATORS, PIPE].filter((separator) => bare.split(separator).length === columnCount);
-  if (fitting.length <= 1) return fitting[0];
-  const message = `the separator could be ${fitting.map((each) => JSON.stringify(each)).join(' or ')}`;
-  throw new SluiceError('BAD_INPUT', message, { remedy: 'Add a header, or a first line such as sep=; to the file.' });
 }
 
 /** Each separator can become a cell, and each quote that is not doubled an error object. */

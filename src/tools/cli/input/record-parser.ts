@@ -18,6 +18,8 @@ export interface RecordParser {
   readonly acceptsRest?: (rest: Buffer) => boolean;
   /** Whether the input names the topic of each record. */
   readonly namesTopics: boolean;
+  /** The separator of a CSV file, if the user chose one. */
+  readonly cellSeparator?: string | undefined;
 }
 
 export interface InputOptions {
@@ -25,6 +27,7 @@ export interface InputOptions {
   readonly encoding?: string;
   readonly delimiter?: string;
   readonly keySeparator?: string;
+  readonly separator?: string;
 }
 
 const NEWLINE = Buffer.from('\n');
@@ -46,9 +49,10 @@ export function createRecordParser(options: InputOptions): RecordParser {
   if (keySeparator !== undefined)
     throw new SluiceError('INVALID_ARGUMENT', 'specify either --format or --key-separator');
   if (format === 'csv' && delimiter !== undefined)
-    throw invalidArgument('--delimiter', delimiter, 'the first row of a CSV file determines its separator');
+    throw invalidArgument('--delimiter', delimiter, 'to set the separator of a CSV file, use --separator');
   // `readInput` parses CSV and JSON itself.
-  if (['value', 'csv', 'json'].includes(format)) return { ...ending, parse: parseValue, namesTopics: false };
+  if (['value', 'csv', 'json'].includes(format))
+    return { ...ending, parse: parseValue, namesTopics: false, cellSeparator: cellSeparatorOf(options.separator) };
   if (format === 'key-value')
     throw invalidArgument('--format', format, "to read such lines, use --key-separator '\\t'");
   const template = parseTemplate(format, end);
@@ -59,6 +63,14 @@ export function createRecordParser(options: InputOptions): RecordParser {
       'the text after the last field of --format already ends each record',
     );
   return { ...template, isDelimiterExact: delimiter !== undefined || !template.delimiter.equals(NEWLINE) };
+}
+
+function cellSeparatorOf(written: string | undefined): string | undefined {
+  if (written === undefined) return undefined;
+  const separator = unescaped('--separator', written).toString();
+  if (/^[^"\r\n\ufeff\ufffd]$/.test(separator)) return separator;
+  const remedy = "specify one character other than a quote or a line break, as in ';', or '\\t' for a tab";
+  throw invalidArgument('--separator', written, remedy);
 }
 
 function checkEncoding(encoding: string | undefined): void {

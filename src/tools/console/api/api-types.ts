@@ -461,6 +461,27 @@ export interface ImportResult {
   readonly bytes: number;
   /** The names in the header, if the rows of a CSV file became objects. */
   readonly columns?: readonly string[];
+  /** Set once the import has failed, if it is certain that no record was written. */
+  readonly wroteNothing?: true;
+}
+
+/**
+ * The response to `POST /api/topics/NAME/import/preview`, which takes the parameters of an import and writes nothing. With
+ * `partial=1`, the body is only the beginning of the file.
+ */
+export interface ImportPreview extends Pick<ImportResult, 'columns'> {
+  /** The first few. */
+  readonly records: readonly PreviewedRecord[];
+  /** Why the import would stop within the body. */
+  readonly error?: ErrorResponse['error'];
+}
+
+export interface PreviewedRecord extends Pick<BrowsedRecord, 'key' | 'value' | 'headers'> {
+  readonly line: number;
+  /** Undefined if the partitioner chooses it. */
+  readonly partition?: number | undefined;
+  /** Milliseconds since the epoch. Undefined if it will be the time of the import. */
+  readonly timestamp?: string | undefined;
 }
 
 // GET /api/topics/NAME/export?format=jsonl|csv has the other parameters of RecordsQuery and responds with a file. With

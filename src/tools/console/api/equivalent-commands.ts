@@ -42,6 +42,7 @@ interface ImportedFile {
   readonly keepsPartitions: boolean;
   readonly rows?: 'records' | 'objects';
   readonly encoding?: string | undefined;
+  readonly separator?: string | undefined;
   readonly columns?: string | undefined;
   readonly keyColumn?: string;
 }
@@ -100,7 +101,7 @@ export class EquivalentCommands {
   /** Browsers only expose the file's name, not its directory. */
   importRecords(
     topic: string,
-    { file, format, encoding, keepsPartitions, columns, rows, keyColumn }: ImportedFile,
+    { file, format, encoding, keepsPartitions, separator, columns, rows, keyColumn }: ImportedFile,
   ): string {
     const name = { lines: /\.csv$/i.test(file) ? 'value' : undefined, jsonl: 'json', csv: 'csv' }[format];
     return this.#command(
@@ -109,6 +110,7 @@ export class EquivalentCommands {
       [
         ...optionIfSet('--format', name),
         ...optionIfSet('--encoding', encoding),
+        ...optionIfSet('--separator', separator?.replace('\t', '\\t')),
         ...optionIfSet('--columns', columns),
         ...optionIfSet('--rows', rows),
         ...optionIfSet('--key-column', keyColumn),

@@ -1,20 +1,39 @@
 /** Tells a CSV header from data, where the shape of a file fits both. */
+import { clipText } from '../../../common/base/text/clip-text.ts';
 import { parseDate } from '../../../common/base/text/parse-date.ts';
 
 const NUMBER = /^[+-]?[.,]?\d[\d.,]*(?:e[+-]?\d+)?$/i;
 const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const ISO_DAY = /^\d{4}-\d\d-\d\d/;
+/** With or without thousands separators. */
+const DECIMAL = /^[+-]?(?:\d*[.,]|\d{1,3}(?:,\d{3})+\.|\d{1,3}(?:\.\d{3})+,)\d+$/;
+/** Two digits may be a month or a week. */
+const ZERO_PADDED = /^0\d{2,}$/;
+/** Day, month and year in any locale's order, and perhaps a time. */
+const LOCAL_DATE = /^(?:\d\d?([/.-])\d\d?\1(?:\d\d){1,2}|\d{4}([/.-])\d\d?\2\d\d?)(?:$|,? +\d\d?:\d\d)/;
 /** How pandas and R begin the first row if they number the rows. */
 const FIRST_ROW_NUMBER = /^(?:0|"1")[,;\t|]/;
 /** A comment, a code fence, or a line such as `Source: shop`. */
 const NOT_A_NAME = /^[#`]|: /;
 
 /** Undefined for other text. */
-export function dataKindOf(cell: string): 'number' | 'date' | 'UUID' | undefined {
+function dataKindOf(cell: string): 'number' | 'date' | 'UUID' | undefined {
   const text = cell.trim();
   if (NUMBER.test(text)) return 'number';
   if (ISO_DAY.test(text) && parseDate(text) !== undefined) return 'date';
   return UUID.test(text) ? 'UUID' : undefined;
+}
+
+/**
+ * Says why the first row is probably data, or returns undefined. Only the very first cell counts for a date, because a
+ * table may well have one column per day.
+ */
+export function signOfData(cells: readonly string[]): string | undefined {
+  const first = cells.find((cell) => cell !== '') ?? '';
+  const kind = dataKindOf(first) ?? (LOCAL_DATE.test(first) ? 'date' : undefined);
+  if (kind === 'number' || (kind !== undefined && cells[0] !== '')) return `begins with the ${kind} ${clipText(first)}`;
+  const number = cells.find((cell) => DECIMAL.test(cell) || ZERO_PADDED.test(cell));
+  return number === undefined ? undefined : `contains the number ${clipText(number)}`;
 }
 
 /** Whether this is how pandas writes the header of a table whose columns have no names: `,0,1,2`. */

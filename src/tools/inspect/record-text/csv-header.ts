@@ -3,7 +3,7 @@ import { type Int64, parseInt64 } from '../../../common/base/bytes/int64.ts';
 import { clipText } from '../../../common/base/text/clip-text.ts';
 import { wholeNumberFromJson } from '../../../common/base/text/json-number.ts';
 import { parseDate } from '../../../common/base/text/parse-date.ts';
-import { dataKindOf, isNumberedHeader } from './csv-evidence.ts';
+import { isNumberedHeader, signOfData } from './csv-evidence.ts';
 import { badInput, checkMilliseconds, type InputRecord, type InputTerms } from './input-record.ts';
 import { bytesFromBase64, headersFromJson } from './json-record.ts';
 
@@ -79,13 +79,10 @@ export function readHeader(cells: readonly string[], options: CsvOptions): CsvHe
   return { kind, names, columns, allowsIndex, minCells: last + 1, toRecord };
 }
 
-/** Only the very first cell counts for a date, because a table may well have one column per day. */
+/** Throws BAD_INPUT. */
 export function checkIsHeader(columns: readonly string[], terms: InputTerms): void {
-  const first = columns.find((name) => name !== '') ?? '';
-  const kind = dataKindOf(first);
-  if (kind === undefined || (kind !== 'number' && columns[0] === '')) return;
-  const message = `the first row must be a header, but it begins with the ${kind} ${clipText(first)}`;
-  throw badInput(message, headerRemedy(terms));
+  const sign = signOfData(columns);
+  if (sign !== undefined) throw badInput(`the first row must be a header, but it ${sign}`, headerRemedy(terms));
 }
 
 export function headerRemedy({ columns }: InputTerms): string {

@@ -85,7 +85,7 @@ test('a malformed file is rejected with the line', async () => {
     ['0A5C1F3E-7b2d-4c8a-9e61-000000000001\n', /^1: .* begins with the UUID/],
     ['1,a,b\n', /^1: column 3 has data, but no name in --columns/, { columns: 'id,name' }],
     ['1;a\n', /^1: column 2 has data, .*separate the names with commas/, { columns: 'id;name' }],
-    ['1|a, b\n', /^1: the separator could be "," or "\|"/, { columns: 'id,name' }],
+    ['1|a, b\n', /^1: the separator could be "," or "\|".*--separator/, { columns: 'id,name' }],
     [',index\n0,a', /^2: column 1 has data, .*"index" is taken.*index=False/],
     [',partition,offset,timestamp,key,value,headers\n0,0,0,,k,v,', /^2: this export has gained .*pandas/],
     [',,name\n0,1,a', /^2: column 2 has data, but no name/],
@@ -111,6 +111,57 @@ test('a header may have dates in later columns, and any other header can be conf
   assert.deepEqual(await read(',2026-01-08\nOslo,1'), [[null, '{"index":"Oslo","2026-01-08":"1"}']]);
   for (const columns of ['first-row', '2026-01-08, 7'])
     assert.deepEqual(await read('2026-01-08,7\na,b', { columns }), [[null, '{"2026-01-08":"a","7":"b"}']]);
+});
+
+test('a first row with a decimal, a zero-padded number or a leading date needs --columns', async () => {
+  for (const [row, why] of [
+    ['A-1001,lamp,19.90', 'contains the number 19.90'],
+    ['A-1001;lamp; -19,90', 'contains the number -19,90'],
+    ['A-1001,"1,019.90",lamp', 'contains the number 1,019.90'],
+    ['Müller;00042;Köln', 'contains the number 00042'],
+    ['Bond|007|London', 'contains the number 007'],
+    ['01/08/2026,lamp,a', 'begins with the date 01/08/2026'],
+    ['1/8/26 9:05 AM,lamp,a', 'begins with the date 1/8/26 9:05 AM'],
+    ['2026/01/08,lamp,a', 'begins with the date 2026/01/08'],
+  ] as const) {
+    assert.match(String(await read(`${row}\n${row}`)), new RegExp(`^1: .* but it ${why}\\. .*--columns`));
+    assert.equal((await read(`${row}\n${row}`, { columns: 'a,b,c' })).filter(Array.isArray).length, 2, row);
+  }
+  assert.deepEqual(await read('q,0.25\na,b', { columns: 'first-row' }), [[null, '{"q":"a","0.25":"b"}']]);
+  for (const header of ['land,2025,2026', 'store,01,02', 'city,01/08/2026,01.09.2026', 'v1.2,1.2.3,PM2.5', ',0,1'])
+    assert.equal((await read(`${header}\n0,a,b`)).filter(Array.isArray).length, 1, header);
+});
+
+test('a file that both the comma and another separator fit is rejected, unless one is chosen', async () => {
+  for (const separator of [';', '\t', '|']) {
+    for (const [row, name] of [
+      ['Müller, Jürgen;19,90', 'Müller, Jürgen'],
+      ['\n,,\nMüller;19,90', 'Müller'],
+      ['"Müller,\nJürgen";19,90', 'Müller,\nJürgen'],
+    ] as const) {
+      const text = `Name, Vorname;Betrag, EUR\n${row}\n`.replaceAll(';', separator);
+      const [error, ...others] = await read(text);
+      assert.ok(String(error).includes(`could be "," or ${JSON.stringify(separator)}. To choose one, add --separator`));
+      assert.deepEqual(others, []);
+      const expected = [[null, JSON.stringify({ 'Name, Vorname': name, 'Betrag, EUR': '19,90' })]];
+      assert.deepEqual(await read(text.replace(',,', ''), { separator }), expected);
+      assert.deepEqual(await read(`sep=${separator}\n${text.replace(',,', '')}`), expected);
+    }
+  }
+  assert.deepEqual(await read('sep=;\nid,a;b\n1,x;y', { separator: ',' }), [[null, '{"id":"1","a;b":"x;y"}']]);
+  assert.deepEqual(await read('1|a, b', { columns: 'id,name', separator: '|' }), [[null, '{"id":"1","name":"a, b"}']]);
+});
+
+test('another separator is text if it is quoted, or does not split the first two rows alike', async () => {
+  for (const text of ['id,"a;b"\n1,"x;y"', 'id,n,a;b\n1,2,"x;\ny"', 'id,tags\n1,x;y', 'id,a|b\n1,x', 'id;a,b\n1;2,5'])
+    assert.equal((await read(text)).filter(Array.isArray).length, 1, text);
+  assert.equal((await read('id,a|b\n1,x\n2,x|y')).filter(Array.isArray).length, 2);
+});
+
+test('line numbers count the line breaks in a header', async () => {
+  const [first, error] = await read('"Amount\n(EUR)";item\r\n5;lamp\r\n6\r\n');
+  assert.deepEqual(first, [null, '{"Amount\\n(EUR)":"5","item":"lamp"}']);
+  assert.match(String(error), /^4: the row ends/);
 });
 
 test('an unnamed first column is the index, if it has values', async () => {
@@ -146,7 +197,7 @@ test('a filtered pandas export that has only text imports once its header is con
 test('data or a title that begins with an empty cell does not pass for a header with an index', async () => {
   for (const [text, line] of [
     [',Smith,Oslo\nDr,Jones,Bergen', 2],
-    [',Smith,2026-01-08,19.90\n17,Jones,2026-01-09,5', 2],
+    [',Smith,2026-01-08,19\n17,Jones,2026-01-09,5', 2],
     [',Smith,Oslo\n,Lee,Rome\nDr,Jones,Bergen', 3],
     [',Smith\n17,Jones', 2],
     [',Smith\n2026-01-08,Jones', 2],

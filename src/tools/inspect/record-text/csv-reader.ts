@@ -17,6 +17,8 @@ import { badInput, failedRow, type InputRow } from './input-record.ts';
 
 export interface CsvReadOptions extends CsvOptions {
   readonly encoding?: string | undefined;
+  /** One character. Default: the first row decides. */
+  readonly separator?: string | undefined;
   /** Called before the first row is returned, because that row shows whether the file has an index. */
   readonly onHeader?: (header: Pick<CsvHeader, 'kind' | 'names'>) => void;
 }
@@ -83,7 +85,15 @@ class CsvParser {
 
   constructor(options: CsvReadOptions) {
     this.#options = options;
-    this.#csv = new CsvRows(inputLimits(), givenColumns(options)?.length);
+    this.#csv = new CsvRows({
+      limits: inputLimits(),
+      separator: options.separator,
+      columnCount: givenColumns(options)?.length,
+      onAmbiguous: (separators) => {
+        const names = separators.map((separator) => JSON.stringify(separator)).join(' or ');
+        throw badInput(`the separator could be ${names}`, `To choose one, ${options.terms.separator}.`);
+      },
+    });
   }
 
   /** Returns the number of collected rows. Throws BAD_INPUT or BAD_ENCODING. */

@@ -53,6 +53,7 @@ export interface InputTerms {
   readonly objects: string;
   readonly keyColumn: string;
   readonly columns: string;
+  readonly separator: string;
   readonly seconds: string;
 }
 
@@ -64,5 +65,6 @@ export const CLI_TERMS: InputTerms = {
   objects: 'add --rows objects',
   keyColumn: '--key-column',
   columns: '--columns',
+  separator: "add --separator, as in --separator ';'",
   seconds: 'read seconds with %T{s} in a --format template',
 };

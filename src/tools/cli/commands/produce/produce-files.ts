@@ -70,8 +70,11 @@ export async function produceFiles(topic: string, files: readonly string[], opti
       '--format, --key-separator, --delimiter and --encoding cannot be combined with --whole, which sends files byte for byte',
     );
   }
-  if (options.format !== 'csv' && (options.columns ?? options.keyColumn ?? options.rows) !== undefined)
-    throw new SluiceError('INVALID_ARGUMENT', '--columns, --key-column and --rows need --format csv');
+  if (
+    options.format !== 'csv' &&
+    (options.columns ?? options.separator ?? options.keyColumn ?? options.rows) !== undefined
+  )
+    throw new SluiceError('INVALID_ARGUMENT', '--columns, --separator, --key-column and --rows need --format csv');
   const parser = createRecordParser(options);
   const isEncoded = usesSchemas(options);
   const toPlain = recordBuilder(topic, options);

@@ -18,9 +18,10 @@ By default, each line is the value of a record without a key. Other formats:
 A .csv file and JSON that spans several lines are rejected unless you choose a format. --format value sends their lines.
 A timestamp that seems to be in seconds is rejected, unless the record also has an offset.
 
-CSV cells stay strings, unless a schema gives the field another type. The separator can be a comma, semicolon, tab or |.
+CSV cells stay strings, unless a schema gives the field another type. The first row shows whether the separator is a comma,
+semicolon, tab or |. A file that two of them fit is rejected, unless --separator names one.
 For a file without a header, name the columns with --columns id,name,price. A first row that begins with a number, a date or a
-UUID is rejected, unless --columns first-row confirms that it is the header.
+UUID, or has a cell such as 19.90 or 007, is rejected, unless --columns first-row confirms that it is the header.
 A header with "value" and only some of the other columns of an export needs --rows records or --rows objects.
 
 Lines end with LF or CRLF, or with CR if there is no LF. With --delimiter '\\n' only LF ends a line, and any CR is part of the value.
@@ -57,6 +58,10 @@ export function addProduceCommand(program: Command): void {
     .option(
       '--columns <names>',
       'with --format csv, the column names of a file without a header, or first-row to confirm its header',
+    )
+    .option(
+      '--separator <character>',
+      "with --format csv, the character between cells, such as ';' or '\\t' (default: the first row decides)",
     )
     .option('--key-column <name>', 'with --format csv, the column that holds the key (default: records have no key)')
     .addOption(

@@ -17,6 +17,7 @@ import {
 } from '../../../inspect/record-text/input-reader.ts';
 import { CLI_TERMS, type InputRecord } from '../../../inspect/record-text/input-record.ts';
 import { isBlank, MAX_OPENING_LINE, ONE_PER_LINE, opensJson } from '../../../inspect/record-text/json-record.ts';
+import { isWorkbook, SAVE_AS_CSV } from '../../../inspect/record-text/workbooks.ts';
 import { unreadableFile } from '../../input/input-file.ts';
 import type { InputOptions, RecordParser } from '../../input/record-parser.ts';
 import { printMessage } from '../../output/output.ts';
@@ -70,6 +71,9 @@ export async function* readFiles(
 
 /** Rejects files whose lines are not records, unless the options say how to split them. A pipe is checked as it is read. */
 export async function checkFileTypes(paths: readonly string[], parser: RecordParser, options: ReadOptions) {
+  const workbook = paths.find(isWorkbook);
+  if (workbook !== undefined && (options.format === 'csv' || hasDefaultFormat(options)))
+    throw new SluiceError('BAD_INPUT', `${workbook} is an Excel workbook (nothing was sent)`, { remedy: SAVE_AS_CSV });
   if (!hasDefaultFormat(options)) return;
   for (const path of paths) {
     if (/\.csv$/i.test(path)) {
@@ -100,7 +104,7 @@ function readerOptions(path: string, parser: RecordParser, options: ReadOptions,
       const text = `columns ${names.map((name) => JSON.stringify(clipText(name))).join(', ')}; ${meaning}`;
       if (isSending) printMessage(visibleText(path === STANDARD_STREAM ? text : `${path}: ${text}`));
     };
-    return { ...shared, format, columns, keyColumn, rows, types, onHeader };
+    return { ...shared, format, separator: parser.cellSeparator, columns, keyColumn, rows, types, onHeader };
   }
   return {
     ...shared,

@@ -4,41 +4,19 @@ import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { allowRecordsUpTo } from '../../../../client/producer/options.ts';
 import { ProducerCore } from '../../../../client/producer/producer-core.ts';
 import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
-import { clipText } from '../../../../common/base/text/clip-text.ts';
 import { formatCount, formatCounted } from '../../../../common/base/text/quantities.ts';
 import { givenColumns } from '../../../inspect/record-text/csv-header.ts';
-import type { CsvReadOptions } from '../../../inspect/record-text/csv-reader.ts';
-import { type InputBatch, readInput } from '../../../inspect/record-text/input-reader.ts';
-import type { InputTerms } from '../../../inspect/record-text/input-record.ts';
+import type { InputBatch } from '../../../inspect/record-text/input-reader.ts';
 import { untilAborted } from '../../../inspect/record-text/until-aborted.ts';
 import type { ImportResult } from '../api-types.ts';
+import { type ImportOptions, readUpload, recordToSend, remedyOf } from './import-input.ts';
 import { MAX_REQUEST_BYTES } from './produce-records.ts';
-
-export const IMPORT_FORMATS = ['lines', 'jsonl', 'csv'] as const;
-
-export interface ImportOptions extends Pick<CsvReadOptions, 'encoding' | 'columns' | 'rows' | 'keyColumn'> {
-  readonly topic: string;
-  readonly format: (typeof IMPORT_FORMATS)[number];
-  /** Whether to use the partitions given in the file. Otherwise records are partitioned by key. */
-  readonly keepsPartitions: boolean;
-}
 
 /** Buffered records are still written after a stop or a rejection, so the buffer is small. */
 const MAX_BUFFERED_BYTES = 1024 * 1024;
 const BATCH_BYTES = 128 * 1024;
-const READ_AS = { lines: 'text', jsonl: 'json', csv: 'csv' } as const;
 /** A page that cancels also closes its upload, and either may arrive first. */
 const STOPPED = 'the import stopped early';
-const TERMS: InputTerms = {
-  encoding: 'Set Encoding to that of the file, or save the file as UTF-8.',
-  utf16: 'save the file as UTF-8',
-  lines: 'choose the format Lines',
-  records: 'set Rows to "Exported records"',
-  objects: 'set Rows to "JSON objects"',
-  keyColumn: 'Key column',
-  columns: 'Column names',
-  seconds: 'in milliseconds',
-};
 
 interface Failure {
   readonly error: unknown;
@@ -61,13 +39,26 @@ export class RecordImport {
   #isUncertain = false;
   /** The earliest in the file. Partitions report their failures in any order. */
   #failure: Failure | undefined;
+  #hasFailed = false;
 
   constructor(cluster: Cluster, file: AsyncIterable<Buffer>, options: ImportOptions) {
-    this.outcome = this.#run(cluster, file, options);
+    this.outcome = this.#run(cluster, file, options).catch((error: unknown) => {
+      this.#hasFailed = true;
+      throw error;
+    });
   }
 
   get progress(): ImportResult {
-    return { records: this.#written, bytes: this.#bytes, ...(this.#columns && { columns: this.#columns }) };
+    return {
+      records: this.#written,
+      bytes: this.#bytes,
+      ...(this.#columns && { columns: this.#columns }),
+      ...(this.#hasFailed && !this.#mayHaveWritten() && { wroteNothing: true }),
+    };
+  }
+
+  #mayHaveWritten(): boolean {
+    return this.#written > 0 || this.#isUncertain;
   }
 
   stop(): void {
@@ -83,10 +74,7 @@ export class RecordImport {
       ...allowRecordsUpTo(MAX_REQUEST_BYTES),
     });
     const chunks = untilAborted(this.#counted(file), this.#stop.signal);
-    const onHeader: CsvReadOptions['onHeader'] = ({ kind, names }) => {
-      if (kind === 'objects') this.#columns = names.map(clipText);
-    };
-    const input = readInput(chunks, { ...options, format: READ_AS[options.format], terms: TERMS, onHeader });
+    const input = readUpload(chunks, options, (names) => (this.#columns = names));
     try {
       for await (const batch of input) {
         for (let at = 0; at < batch.count; at++) {
@@ -114,15 +102,13 @@ export class RecordImport {
   }
 
   /** Returns false if the buffer is full. */
-  #write(producer: ProducerCore, batch: InputBatch, at: number, { topic, keepsPartitions }: ImportOptions): boolean {
+  #write(producer: ProducerCore, batch: InputBatch, at: number, options: ImportOptions): boolean {
     const recordsBefore = this.#submitted;
     const line = batch.lineOf(at);
     try {
       const parsed = batch.read(at);
       if (parsed === undefined) return true;
-      const { key, value, headers, timestamp, partition } = parsed;
-      const record = { topic, key, value, headers, timestamp, partition: keepsPartitions ? partition : undefined };
-      const hasCapacity = producer.write(record, this.#onDelivery(line, recordsBefore));
+      const hasCapacity = producer.write(recordToSend(parsed, options), this.#onDelivery(line, recordsBefore));
       this.#submitted++;
       return hasCapacity;
     } catch (error) {
@@ -167,8 +153,7 @@ export class RecordImport {
       later > 0 || this.#isUncertain
         ? 'Check the topic before you import these lines again, to avoid duplicates.'
         : `To avoid duplicates, import only ${hasHeader ? 'the header and ' : ''}the rest, starting ${start}.`;
-    const fix = known?.code === 'BAD_ENCODING' ? TERMS.encoding : (known?.remedy ?? '');
-    const remedy = `${fix} ${written > 0 || this.#isUncertain ? next : ''}`.trim() || undefined;
+    const remedy = `${remedyOf(error) ?? ''} ${this.#mayHaveWritten() ? next : ''}`.trim() || undefined;
     return new SluiceError(known?.code ?? 'UNEXPECTED', message, { remedy, cause: error });
   }
 }

@@ -11,11 +11,13 @@ interface UploadOptions {
   /** Stops the import. */
   readonly signal: AbortSignal;
   readonly onProgress: (progress: ImportResult) => void;
+  /** Called before the promise rejects, unless it is certain that no record was written. */
+  readonly onPartial: () => void;
 }
 
 /** Imports a file. Rejects with an ApiError that says what was written, even if the import was stopped or interrupted. */
 export async function uploadRecords(topic: string, file: File, options: UploadOptions): Promise<ImportResult> {
-  const { query, signal, onProgress } = options;
+  const { query, signal, onProgress, onPartial } = options;
   // `randomUUID` needs HTTPS.
   const id = crypto.getRandomValues(new Uint32Array(4)).join('-');
   const path = ['api', 'topics', topic, 'import'];
@@ -33,18 +35,25 @@ export async function uploadRecords(topic: string, file: File, options: UploadOp
     setTimeout(poll, POLL_MS);
   };
   setTimeout(poll, POLL_MS);
-  try {
-    return await request<ImportResult>(buildUrl(path, { ...query, id }), { method: 'POST', body: file, signal });
-  } catch (error) {
-    if (isOutcome(asApiError(error))) throw error;
-    // Closing the upload is not enough, because the console would still import what the network has buffered.
-    return await request<ImportResult>(statusUrl, { method: 'DELETE', body: {} }).catch((reason) => {
+  const stop = (): Promise<ImportResult> =>
+    request<ImportResult>(statusUrl, { method: 'DELETE', body: {} }).catch((reason) => {
       const known = asApiError(reason);
       if (isOutcome(known) && known.code !== 'NO_SUCH_IMPORT' && known.status !== 401) throw known;
       const part = records === 0 ? 'may have been written' : `was written: at least ${plural(records, 'record')}`;
       const message = `The import was ${signal.aborted ? 'canceled' : 'interrupted'}. Part of the file ${part}.`;
       throw new ApiError(0, 'INTERRUPTED', message, 'Check the topic before you import the file again.');
     });
+  try {
+    const url = buildUrl(path, { ...query, id });
+    return await request<ImportResult>(url, { method: 'POST', body: file, signal }).catch((error: unknown) => {
+      if (isOutcome(asApiError(error))) throw error;
+      // Closing the upload is not enough, because the console would still import what the network has buffered.
+      return stop();
+    });
+  } catch (error) {
+    const status = await request<ImportResult>(statusUrl).catch(() => undefined);
+    if (status?.wroteNothing !== true) onPartial();
+    throw error;
   } finally {
     isOver = true;
   }

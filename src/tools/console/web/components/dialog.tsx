@@ -134,6 +134,8 @@ export interface ChangeDialogProps<Result> {
   readonly command: string | null | undefined;
   readonly isDangerous?: boolean;
   readonly isWide?: boolean;
+  /** Disables the button, for a reason that the form shows. */
+  readonly isBlocked?: boolean;
   /** The name that the user must type to confirm a change that deletes data. */
   readonly typedName?: string;
   /** The request to preview and send. The dialog closes on success and shows the error on failure. */
@@ -197,7 +199,7 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
           <Button
             type="submit"
             kind={isDangerous || plan.plan?.warnings?.length ? 'danger' : 'primary'}
-            isDisabled={!isReady || isBusy}
+            isDisabled={!isReady || isBusy || props.isBlocked}
           >
             {action}
           </Button>
