@@ -159,11 +159,19 @@ for (const [protocol, waitMs] of [
     it('gets the whole wait from the first join of a new member', async () => {
       const { broker, subject, removalMs } = await startGroup(protocol);
       subject.disconnect();
-      for (const ms of [20_000, 2000]) {
+      for (const ms of [5000, 2000]) {
         await broker.advance(ms);
         void new Member(broker, protocol).join();
       }
       assert.equal(await removalMs(), waitMs - 2000);
+    });
+
+    it('gets time for its reconnect backoff if that join may have ended a long outage', async () => {
+      const { broker, subject, removalMs } = await startGroup(protocol);
+      subject.disconnect();
+      await broker.advance(20_000);
+      void new Member(broker, protocol).join();
+      assert.equal(await removalMs(), 12_000);
     });
 
     it('does not get more time when a new member joins', async () => {
@@ -296,6 +304,13 @@ describe('a classic member whose client has disconnected', () => {
     for (let count = 0; count < 3; count++) await subject.heartbeat();
     subject.disconnect();
     assert.equal(await removalMs(other), SESSION_MS / 3 + 3000);
+  });
+
+  it('keeps its session if it has been silent since its first assignment, as KafkaJS is in a long handler', async () => {
+    const { broker, subject, other, removalMs } = await startGroup('classic', { heartbeats: 0 });
+    await broker.advance(7000);
+    subject.disconnect();
+    assert.equal(await removalMs(other), REST_OF_SESSION_MS - 7000);
   });
 
   it('stays if it returns with a JoinGroup that starts no rebalance', async () => {

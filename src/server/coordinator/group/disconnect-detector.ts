@@ -81,8 +81,8 @@ interface LatestRequest {
 interface Absence {
   readonly closedMs: number;
   readonly waitMs: number;
-  /** When the first new member joined after the close. */
-  joinedMs?: number;
+  /** The deadline that follows from the first join of a new member after the close. */
+  afterJoinMs?: number;
   /** The next check. Without it, the member waits for evidence that the network works. */
   timer?: Timer | undefined;
 }
@@ -95,9 +95,13 @@ interface WatchedGroup {
 export const DISCONNECTED_MEMBER = 'Member has disconnected, removing it from the group';
 
 /** The time to reconnect and find the coordinator, once the next heartbeat is due. */
-export const RETURN_MARGIN_MS = 3000;
+const RETURN_MARGIN_MS = 3000;
 /** How much later than usual a heartbeat may be without being overdue. */
-export const HEARTBEAT_JITTER_MS = 500;
+const HEARTBEAT_JITTER_MS = 500;
+/** The default of all common clients. */
+const DEFAULT_HEARTBEAT_INTERVAL_MS = 3000;
+/** During an outage, librdkafka's reconnect backoff grows to 10 s. */
+const MAX_RECONNECT_MS = 12_000;
 /** A timer that is later than this shows that the broker was stalled. */
 const MAX_TIMER_DELAY_MS = 250;
 const MIN_MEMBERS_BEFORE_PRUNING = 16;
@@ -134,8 +138,8 @@ export class DisconnectDetector {
     const member = this.#record(request, connection);
     member.mayHaveAssignment = request.type !== 'join';
     for (const [other, absence] of this.#groups.get(groupId)!.absences) {
-      absence.joinedMs ??= member.latest.receivedMs;
-      if (absence.timer === undefined) this.#checkAt(other, absence, absence.joinedMs + absence.waitMs);
+      absence.afterJoinMs ??= deadlineAfterJoin(absence, member.latest.receivedMs);
+      if (absence.timer === undefined) this.#checkAt(other, absence, absence.afterJoinMs);
     }
   }
 
@@ -184,11 +188,15 @@ export class DisconnectDetector {
     if (session === undefined) return;
     const closedMs = this.#deps.clock.monotonicMs();
     const { longestMs, isKnown } = member.interval;
-    const intervalMs = Math.max(longestMs, session.heartbeatIntervalMs ?? (isKnown ? 0 : session.timeoutMs / 3));
+    const intervalOr = (assumedMs: number): number =>
+      Math.max(longestMs, session.heartbeatIntervalMs ?? (isKnown ? 0 : assumedMs));
+    // While the interval is unknown, caution means assuming a short one for the heartbeat that is due, and a long one for the wait.
+    const dueAfterMs = intervalOr(DEFAULT_HEARTBEAT_INTERVAL_MS) + HEARTBEAT_JITTER_MS;
+    const waitMs = intervalOr(session.timeoutMs / 3) + RETURN_MARGIN_MS;
     const { succeededMs } = member.latest;
-    const isOnTime = succeededMs !== undefined && closedMs - succeededMs <= intervalMs + HEARTBEAT_JITTER_MS;
+    const isOnTime = succeededMs !== undefined && closedMs - succeededMs <= dueAfterMs;
     if (!isOnTime && !isJoining(member)) return;
-    const absence = { closedMs, waitMs: isOnTime ? intervalMs + RETURN_MARGIN_MS : 0 };
+    const absence = { closedMs, waitMs: isOnTime ? waitMs : 0 };
     this.#groups.get(member.groupId)!.absences.set(member, absence);
     this.#checkAt(member, absence, closedMs + absence.waitMs);
   }
@@ -211,7 +219,7 @@ export class DisconnectDetector {
   /** The witness is looked up only now, because a proxy that shuts down closes its connections one after another. */
   #check(member: WatchedMember, absence: Absence, nowMs: number): void {
     const { members } = this.#groups.get(member.groupId)!;
-    const afterJoinMs = (absence.joinedMs ?? Infinity) + absence.waitMs;
+    const { afterJoinMs = Infinity } = absence;
     const hasWitness = () => members.values().some((other) => isWitness(other, absence) && this.#isMember(other));
     if (isJoining(member) || nowMs >= afterJoinMs || hasWitness()) this.#expire(member, absence, nowMs);
     else if (afterJoinMs !== Infinity) this.#checkAt(member, absence, afterJoinMs);
@@ -267,6 +275,11 @@ export class DisconnectDetector {
     members.delete(memberId);
     if (members.size === 0) this.#groups.delete(groupId);
   }
+}
+
+/** The join may mark the end of an outage. A client's backoff grows with the outage, so its next attempt can be that far off. */
+function deadlineAfterJoin({ closedMs, waitMs }: Absence, joinedMs: number): number {
+  return joinedMs + Math.max(waitMs, Math.min(joinedMs - closedMs, MAX_RECONNECT_MS));
 }
 
 /** Whether the member has never had an assignment, and its JoinGroup is pending. */
