@@ -36,6 +36,7 @@ import { sluiceAddJobs } from '../../../src/common/protocol/apis/sluice-add-jobs
 import { sluiceDefineQueue } from '../../../src/common/protocol/apis/sluice-define-queue.ts';
 import { sluiceDescribeQueues } from '../../../src/common/protocol/apis/sluice-describe-queues.ts';
 import { sluiceExportUsers } from '../../../src/common/protocol/apis/sluice-export-users.ts';
+import { sluiceQuery } from '../../../src/common/protocol/apis/sluice-query.ts';
 import { streamsGroupDescribe } from '../../../src/common/protocol/apis/streams-group-describe.ts';
 import { streamsGroupHeartbeat } from '../../../src/common/protocol/apis/streams-group-heartbeat.ts';
 import { decodeResponseFrame } from '../../../src/common/protocol/frames.ts';
@@ -43,7 +44,7 @@ import type { Api } from '../../../src/common/protocol/schema.ts';
 import { encodePrincipal, userPrincipal } from '../../../src/common/security/principal.ts';
 import { ATTACHMENT_CONFIG } from '../../../src/server/config/attachment.ts';
 import { MIRROR_CONFIG } from '../../../src/server/config/mirrors.ts';
-import { batchOf, fetchBody, produceBody } from '../../harness/protocol/partition-io.ts';
+import { batchOf, fetchBody, produceBody, produceTo } from '../../harness/protocol/partition-io.ts';
 import type { Body, TestConnection } from '../../harness/protocol/test-connection.ts';
 import {
   addPartition,
@@ -103,6 +104,18 @@ export const API_ROWS: readonly Row[] = [
   }),
 
   // Topics and the cluster
+  row(
+    sluiceQuery,
+    10,
+    { wantsProblems: true },
+    {
+      title: 'for rejected records',
+      needs: ['describe cluster'],
+      filters: ['describe topic secret-risk'],
+      reveals: /secret-risk/,
+      prepare: ({ admin }) => produceTo(admin, { topic: 'secret-risk' }, batchOf(['x'.repeat(2 ** 21)])),
+    },
+  ),
   row(metadata, 12, { topics: [{ name: 'orders' }] }, { needs: ['describe topic orders'], reveals: /leaderId/ }),
   row(metadata, 12, (broker) => ({ topics: [{ name: null, topicId: broker.topicId('orders') }] }), {
     title: 'by topic ID',

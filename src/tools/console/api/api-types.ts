@@ -791,6 +791,8 @@ export interface BrokerReplica extends TopicPartition {
 export interface DrainCheck {
   /** Why the replication factor forbids draining the broker, and the remedy. Null if it does not. */
   readonly obstacle: string | null;
+  /** Says that the broker has, or may have, replicas of topics that the user may not describe. Null if it has none. */
+  readonly warning: string | null;
 }
 
 /** The response to `POST /api/brokers/ID/drain`, which starts moving all replicas off the broker. The body is `{}`. */

@@ -3,6 +3,7 @@
 import { allOrThrow } from '../../../../client/admin/outcome.ts';
 import { startReassignments } from '../../../../client/public/admin/reassignment-plan.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
+import { hiddenReplicaWarnings } from '../../../inspect/cluster/hidden-replicas.ts';
 import { checkReplicationFactor, planBrokerDrain } from '../../../inspect/plans/drain.ts';
 import { whyOutdated } from '../../../inspect/plans/preview.ts';
 import type { DrainCheck, StartedDrain } from '../api-types.ts';
@@ -20,8 +21,12 @@ export const drainRoutes: readonly Route[] = [
 ];
 
 async function checkDrain(request: ApiRequest): Promise<DrainCheck> {
-  const error = await checkReplicationFactor(request.cluster, brokerIn(request));
-  return { obstacle: error === undefined ? null : `${error.message}. ${error.remedy}` };
+  const [{ cluster }, id] = [request, brokerIn(request)];
+  const [error, [warning = null]] = await Promise.all([
+    checkReplicationFactor(cluster, id),
+    hiddenReplicaWarnings(cluster, id),
+  ]);
+  return { obstacle: error === undefined ? null : `${error.message}. ${error.remedy}`, warning };
 }
 
 async function drain(request: ApiRequest): Promise<StartedDrain> {

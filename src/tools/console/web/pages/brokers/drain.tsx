@@ -27,9 +27,14 @@ export function DrainSection({ broker: { id, replicas } }: { broker: BrokerDetai
   );
   return (
     <Section title="Drain" aside={allowsChanges() && button}>
+      {check.data?.warning && (
+        <Message tone="warning">
+          <p>{check.data.warning}</p>
+        </Message>
+      )}
       <Loaded resource={check}>
-        {({ obstacle }) => {
-          if (replicas === 0) return <p class="quiet">The broker has no replicas.</p>;
+        {({ obstacle, warning }) => {
+          if (replicas === 0) return warning === null && <p class="quiet">The broker has no replicas.</p>;
           if (obstacle === null) return <CopyBox label="To move all replicas off this broker" text={command} />;
           return (
             <Message tone="quiet">
