@@ -89,7 +89,7 @@ describe('the import dialog', { skip: skipReason }, () => {
     await page.field('Encoding').selectOption('windows-1252');
     assert.deepEqual((await preview())[1], ['2', 'null', 'Müller, Jürgen;19,90']);
     await page.field('Format').getByText('CSV').click();
-    assert.match(await rejection(), /could be "," or ";".*set Separator/s);
+    assert.match(await rejection(), /could be "," or ";".*Set Separator/s);
     await page.field('Separator').selectOption('Semicolon');
     await page.field('Column names').fill('name,amount');
     assert.deepEqual((await preview())[0], ['1', 'null', '{"name":"Name, Vorname","amount":"Betrag, EUR"}']);
@@ -113,7 +113,7 @@ describe('the import dialog', { skip: skipReason }, () => {
   it('previews a long first record, and asks for a workbook to be saved as CSV', async () => {
     await page.open(served, '/topics/wrong');
     await choose('long.txt', `${'a'.repeat(100_000)}\n`.repeat(6));
-    assert.match((await preview())[0]![2]!, /^a+…$/);
+    assert.match((await preview())[0]![2]!, /^a{2048}…$/);
     await setFile('Orders.XLSX', 'PK\x03\x04\x14\0');
     assert.match(await rejection(), /Excel workbook.*Save the sheet as CSV/s);
   });

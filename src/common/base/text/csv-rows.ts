@@ -18,6 +18,8 @@ export interface RowLimits {
   readonly maxItems: number;
 }
 
+type Rival = readonly [separator: string, cellCount: number];
+
 export interface CsvRowsOptions {
   /** Needed unless the whole text is in memory anyway. */
   readonly limits?: RowLimits;
@@ -43,8 +45,8 @@ export class CsvRows {
   #parser: Papa.Parser | undefined;
   /** The lines so far of a row that has a say in the separator, and so cannot be parsed until it is complete. */
   #held = '';
-  /** The other separators that split a comma-separated header, with their cell counts, until the next row is compared. */
-  #rivals: (readonly [string, number])[] = [];
+  /** The other separators that split a comma-separated header, until the next row is compared. */
+  #rivals: Rival[] = [];
   /** The cells so far of a row whose last cell continues on the next line. */
   #open: string[] | undefined;
   /** The lines that have yet to be appended to the last cell of `#open`. */
@@ -62,13 +64,18 @@ export class CsvRows {
     return this.#open !== undefined || this.#held !== '';
   }
 
+  /** Whether the next row may still show that the separator is ambiguous. */
+  get isTentative(): boolean {
+    return this.#rivals.length > 0;
+  }
+
   /** Takes a line without its LF. Returns the cells if the line ends a row that is not empty. Throws BAD_INPUT. */
   add(line: string): string[] | undefined {
-    const isDecided = this.#parser !== undefined && this.#rivals.length === 0;
+    const isDecided = this.#parser !== undefined && !this.isTentative;
     const complete = isDecided ? line : this.#completeRow(line);
     if (complete === undefined) return undefined;
     const text = complete.endsWith('\r') ? complete.slice(0, -1) : complete;
-    if (this.#rivals.length > 0) this.#compareRivals(text);
+    if (this.isTentative) this.#compareRivals(text);
     const parser = this.#parser ?? this.#begin(text);
     return parser === undefined ? undefined : this.#parse(parser, complete, text);
   }
@@ -82,7 +89,11 @@ export class CsvRows {
     // The held lines were several rows, so the quote that joined them did not begin a cell.
     if (data.length > 1) throw malformed('a cell has a stray quote');
     if (text.includes('\r')) checkCarriageReturns(text, cells, open !== undefined);
-    if (errors[0]?.code === 'InvalidQuotes') throw malformed('a quoted cell has text after its closing quote');
+    if (errors[0]?.code === 'InvalidQuotes') {
+      // The quotes of a header may be valid with another separator.
+      this.#reportRivals(this.#rivals);
+      throw malformed('a quoted cell has text after its closing quote');
+    }
     // The library returns an unterminated cell as it is written.
     if (errors.length > 0) cells.push(`${cells.pop()!.replaceAll('""', '"')}${line.slice(text.length)}\n`);
     if (open !== undefined) {
@@ -141,8 +152,11 @@ export class CsvRows {
   #compareRivals(row: string): void {
     if (/^[\s,"]*$/.test(row)) return;
     const counts = cellCounts(row);
-    const fitting = this.#rivals.splice(0).filter(([separator, count]) => counts.get(separator) === count);
-    if (fitting.length > 0) this.#options.onAmbiguous?.([',', ...fitting.map(([separator]) => separator)]);
+    this.#reportRivals(this.#rivals.splice(0).filter(([separator, count]) => counts.get(separator) === count));
+  }
+
+  #reportRivals(rivals: readonly Rival[]): void {
+    if (rivals.length > 0) this.#options.onAmbiguous?.([',', ...rivals.map(([separator]) => separator)]);
   }
 
   #checkSize(line: string): void {

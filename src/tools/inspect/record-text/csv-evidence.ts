@@ -5,12 +5,13 @@ import { parseDate } from '../../../common/base/text/parse-date.ts';
 const NUMBER = /^[+-]?[.,]?\d[\d.,]*(?:e[+-]?\d+)?$/i;
 const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const ISO_DAY = /^\d{4}-\d\d-\d\d/;
-/** With or without thousands separators. */
-const DECIMAL = /^[+-]?(?:\d*[.,]|\d{1,3}(?:,\d{3})+\.|\d{1,3}(?:\.\d{3})+,)\d+$/;
+/** With or without any locale's thousands separators. */
+const DECIMAL = /^[+-]?(?:\d*|\d{1,3}([.,'’\s])(?:\d{2,3}\1)*\d{3}(?!\1))[.,]\d+$/;
 /** Two digits may be a month or a week. */
 const ZERO_PADDED = /^0\d{2,}$/;
 /** Day, month and year in any locale's order, and perhaps a time. */
-const LOCAL_DATE = /^(?:\d\d?([/.-])\d\d?\1(?:\d\d){1,2}|\d{4}([/.-])\d\d?\2\d\d?)(?:$|,? +\d\d?:\d\d)/;
+const LOCAL_DATE =
+  /^(?:\d\d?([/-]|\. ?)(?:\d\d?|[a-z]{3})\1(?:\d\d){1,2}|\d{4}([/.-])\d\d?\2\d\d?)(?:$|,? +\d\d?:\d\d)/i;
 /** How pandas and R begin the first row if they number the rows. */
 const FIRST_ROW_NUMBER = /^(?:0|"1")[,;\t|]/;
 /** A comment, a code fence, or a line such as `Source: shop`. */

@@ -86,7 +86,7 @@ export function checkIsHeader(columns: readonly string[], terms: InputTerms): vo
 }
 
 export function headerRemedy({ columns }: InputTerms): string {
-  return `If the file has no header, set ${columns} to the names, as in id,name,price. If the first row is the header, set it to ${FIRST_ROW}.`;
+  return `Delete any title above the header. If the file has no header, set ${columns} to the names, as in id,name,price. If the first row is the header, set it to ${FIRST_ROW}.`;
 }
 
 function kindOf(names: readonly string[], terms: InputTerms): RowKind {

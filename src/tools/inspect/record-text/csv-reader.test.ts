@@ -86,6 +86,12 @@ test('a malformed file is rejected with the line', async () => {
     ['1,a,b\n', /^1: column 3 has data, but no name in --columns/, { columns: 'id,name' }],
     ['1;a\n', /^1: column 2 has data, .*separate the names with commas/, { columns: 'id;name' }],
     ['1|a, b\n', /^1: the separator could be "," or "\|".*--separator/, { columns: 'id,name' }],
+    ['id|a, b\n1|x, y\n', /^2: the separator could be "," or "\|"/, { keyColumn: 'id' }],
+    ['id,id,a|b\n\n1,2,x\n', /^1: the column "id" occurs twice/],
+    ['"a, b";c, d, e\n1;2\n', /^1: the separator could be "," or ";"/],
+    ['Balance;1.234,56;\nday;text;amount\n', /^1: .*Delete any title.*--columns/],
+    ['id,id,a|b\n', /^1: the column "id" occurs twice/],
+    ['id,a|b\n\n1\n', /^3: the row ends before/],
     [',index\n0,a', /^2: column 1 has data, .*"index" is taken.*index=False/],
     [',partition,offset,timestamp,key,value,headers\n0,0,0,,k,v,', /^2: this export has gained .*pandas/],
     [',,name\n0,1,a', /^2: column 2 has data, but no name/],
@@ -118,6 +124,10 @@ test('a first row with a decimal, a zero-padded number or a leading date needs -
     ['A-1001,lamp,19.90', 'contains the number 19.90'],
     ['A-1001;lamp; -19,90', 'contains the number -19,90'],
     ['A-1001,"1,019.90",lamp', 'contains the number 1,019.90'],
+    ["Lampe;Bern;1'219.90", "contains the number 1'219.90"],
+    ['Lampe;Paris;1\u202f219,90', 'contains the number 1\u202f219,90'],
+    ['08-Jan-2026,lamp,a', 'begins with the date 08-Jan-2026'],
+    ['8. 1. 2026;lamp;a', 'begins with the date 8. 1. 2026'],
     ['Müller;00042;Köln', 'contains the number 00042'],
     ['Bond|007|London', 'contains the number 007'],
     ['01/08/2026,lamp,a', 'begins with the date 01/08/2026'],
@@ -128,7 +138,13 @@ test('a first row with a decimal, a zero-padded number or a leading date needs -
     assert.equal((await read(`${row}\n${row}`, { columns: 'a,b,c' })).filter(Array.isArray).length, 2, row);
   }
   assert.deepEqual(await read('q,0.25\na,b', { columns: 'first-row' }), [[null, '{"q":"a","0.25":"b"}']]);
-  for (const header of ['land,2025,2026', 'store,01,02', 'city,01/08/2026,01.09.2026', 'v1.2,1.2.3,PM2.5', ',0,1'])
+  for (const header of [
+    'land,2025,2026',
+    'store,01,02',
+    'city,01/08/2026,01.09.2026',
+    'v1.2,10.10.100.1,PM2.5',
+    ',0,1',
+  ])
     assert.equal((await read(`${header}\n0,a,b`)).filter(Array.isArray).length, 1, header);
 });
 
@@ -141,7 +157,7 @@ test('a file that both the comma and another separator fit is rejected, unless o
     ] as const) {
       const text = `Name, Vorname;Betrag, EUR\n${row}\n`.replaceAll(';', separator);
       const [error, ...others] = await read(text);
-      assert.ok(String(error).includes(`could be "," or ${JSON.stringify(separator)}. To choose one, add --separator`));
+      assert.ok(String(error).includes(`could be "," or ${JSON.stringify(separator)}. Set --separator`));
       assert.deepEqual(others, []);
       const expected = [[null, JSON.stringify({ 'Name, Vorname': name, 'Betrag, EUR': '19,90' })]];
       assert.deepEqual(await read(text.replace(',,', ''), { separator }), expected);

@@ -73,6 +73,8 @@ class CsvParser {
   readonly #options: CsvReadOptions;
   readonly #csv: CsvRows;
   #header: CsvHeader | undefined;
+  /** The header's row, while its separator is tentative. Its errors would mislead if that turns out to be ambiguous. */
+  #uncheckedHeader: { readonly cells: readonly string[]; readonly line: number } | undefined;
   #source: NameSource = { place: '', remedy: '' };
   /** Undefined until the first row below the header. */
   #hasIndex: boolean | undefined;
@@ -91,7 +93,10 @@ class CsvParser {
       columnCount: givenColumns(options)?.length,
       onAmbiguous: (separators) => {
         const names = separators.map((separator) => JSON.stringify(separator)).join(' or ');
-        throw badInput(`the separator could be ${names}`, `To choose one, ${options.terms.separator}.`);
+        throw badInput(
+          `the separator could be ${names}`,
+          `Set ${options.terms.separator} to the one that the file uses.`,
+        );
       },
     });
   }
@@ -103,9 +108,21 @@ class CsvParser {
     if (this.#header === undefined) checkIsText(line, this.#options.terms);
     if (text.includes('\ufffd')) checkUtf8(line, this.#options.terms);
     const cells = this.#csv.add(text);
-    if (cells !== undefined) this.#addRow(cells, text);
+    if (!this.#csv.isTentative) {
+      this.#addUncheckedHeader();
+      if (cells !== undefined) this.#addRow(cells, text);
+    } else if (cells !== undefined) this.#uncheckedHeader ??= { cells, line: this.#rowLine };
     if (!this.#csv.isOpen) this.#rowLine = number + 1;
     return this.#batch.rows.length;
+  }
+
+  #addUncheckedHeader(): void {
+    if (this.#uncheckedHeader === undefined) return;
+    const [{ cells, line }, nextLine] = [this.#uncheckedHeader, this.#rowLine];
+    this.#uncheckedHeader = undefined;
+    this.#rowLine = line;
+    this.#addRow(cells, '');
+    this.#rowLine = nextLine;
   }
 
   #addRow(cells: readonly string[], lastLine: string): void {
@@ -137,7 +154,7 @@ class CsvParser {
     else if (!isFirst || !isHeaderWithIndex(columns, cells, line)) {
       const why = isFirst ? 'that row may be data or a title' : 'only some rows have a value there';
       const message = `column 1 has no name in ${this.#source.place}, and ${why}`;
-      throw badInput(message, `Delete any title above the header. ${headerRemedy(terms)}`);
+      throw badInput(message, headerRemedy(terms));
     }
   }
 
@@ -164,6 +181,7 @@ class CsvParser {
 
   end(): void {
     this.#csv.end();
+    this.#addUncheckedHeader();
     if (this.#hasIndex === undefined && this.#header !== undefined) this.#announce(this.#header, false);
   }
 

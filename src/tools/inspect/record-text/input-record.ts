@@ -65,6 +65,6 @@ export const CLI_TERMS: InputTerms = {
   objects: 'add --rows objects',
   keyColumn: '--key-column',
   columns: '--columns',
-  separator: "add --separator, as in --separator ';'",
+  separator: '--separator',
   seconds: 'read seconds with %T{s} in a --format template',
 };

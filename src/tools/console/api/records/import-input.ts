@@ -26,7 +26,7 @@ const TERMS: InputTerms = {
   objects: 'set Rows to "JSON objects"',
   keyColumn: 'Key column',
   columns: 'Column names',
-  separator: 'set Separator',
+  separator: 'Separator',
   seconds: 'in milliseconds',
 };
 

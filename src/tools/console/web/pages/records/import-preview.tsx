@@ -1,10 +1,11 @@
-import type { ImportPreview, PreviewedRecord } from '../../../api/api-types.ts';
+import type { ImportPreview, PreviewedRecord, RecordData } from '../../../api/api-types.ts';
 import { ApiError } from '../../browser/api.ts';
 import type { PreviewState } from '../../browser/import-preview.ts';
 import { ErrorMessage, Loading } from '../../components/messages.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Name, Tag } from '../../components/text.tsx';
 import { formatTimestamp } from '../../model/format.ts';
+import { visibleLine } from '../../model/visible-text.ts';
 import { Preview } from './record-table.tsx';
 
 /** The first records of a file as they will be stored, and what would stop its import. */
@@ -43,11 +44,22 @@ function Outcome({ records, columns, error }: ImportPreview) {
   );
 }
 
+/** Unlike the list of records, this keeps every space, and all the text that the console has sent. */
+function Content({ data }: { data: RecordData | null }) {
+  if (data === null || data.kind === 'binary' || data.text === '') return <Preview data={data} />;
+  return (
+    <bdi class="mono verbatim">
+      {visibleLine(data.text)}
+      {data.isTruncated && '…'}
+    </bdi>
+  );
+}
+
 /** A column with `isUsed` appears only if some record needs it. */
 const COLUMNS: readonly (Column<PreviewedRecord> & { readonly isUsed?: (record: PreviewedRecord) => boolean })[] = [
   { id: 'line', title: 'Line', width: '3.5rem', isNumber: true, from: 'tablet', render: ({ line }) => line },
-  { id: 'key', title: 'Key', width: '18%', wraps: true, render: ({ key }) => <Preview data={key} /> },
-  { id: 'value', title: 'Value', wraps: true, render: ({ value }) => <Preview data={value} /> },
+  { id: 'key', title: 'Key', width: '18%', wraps: true, render: ({ key }) => <Content data={key} /> },
+  { id: 'value', title: 'Value', wraps: true, render: ({ value }) => <Content data={value} /> },
   {
     id: 'headers',
     title: 'Headers',
@@ -58,7 +70,7 @@ const COLUMNS: readonly (Column<PreviewedRecord> & { readonly isUsed?: (record: 
     render: ({ headers }) =>
       headers.map(({ key, value }) => (
         <div>
-          <Name>{key}</Name>: <Preview data={value} />
+          <Name>{key}</Name>: <Content data={value} />
         </div>
       )),
   },
