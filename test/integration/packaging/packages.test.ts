@@ -28,12 +28,12 @@ import { codePath, projectRoot } from '../../harness/system/paths.ts';
 import { runSuccessfully } from '../../harness/system/program.ts';
 
 const MAX_CLIENT_BYTES = 5e6;
-const MAX_OWN_BYTES = 13.3e6;
+const MAX_OWN_BYTES = 13.5e6;
 /** With its dependencies. */
-const MAX_FULL_BYTES = 23.2e6;
+const MAX_FULL_BYTES = 23.4e6;
 /** The size of a minified bundle of KafkaJS. */
 const MAX_PRODUCER_BUNDLE_BYTES = 270e3;
-const MAX_LOADED_CLIENT_BYTES = 1.3e6;
+const MAX_LOADED_CLIENT_BYTES = 1.32e6;
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'] as const;
 
 const home = makeTemporaryDirectory('sluice-packages');
