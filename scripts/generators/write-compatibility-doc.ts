@@ -109,6 +109,8 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
   the epoch bump, the member's old topics would remain in its target assignment.
 - **A killed broker** is fenced as soon as its connections close, rather than after the session timeout. See
   [broker failures](cluster-behavior.md#what-happens-when-a-broker-fails).
+- **A killed consumer** is [removed from its group within seconds](cluster-behavior.md#what-happens-when-a-consumer-crashes), rather than
+  after the session timeout. \`sluice.group.disconnect.detection.enable=false\` restores Kafka's behavior.
 - **If every broker is fenced,** Metadata responses list all registered brokers instead of none, because librdkafka may
   never reconnect after receiving an empty broker list.
 `;
