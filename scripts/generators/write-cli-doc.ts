@@ -116,7 +116,7 @@ Commands never prompt when there is no terminal. Without \`--yes\`, these fail w
 |---|---|
 | \`topics delete --regex\`, \`topics delete-records --regex\` | A pattern can match more topics than you expect. |
 | Adding partitions to a compacted topic that has records | Keys move to other partitions. Their old values stay behind, and later tombstones do not delete them. |
-| A topic or broker config that makes a group's unread records deletable at once: a \`retention.ms\`, \`retention.bytes\` or \`cleanup.policy\` whose limits they already exceed, stricter compaction of their closed segments, or disabling the tiered storage that holds them | The next retention check or compaction can delete those records. A plain \`30\` means 30 milliseconds, so write \`30d\` for days. |
+| A topic or broker config that makes a group's unread records deletable at once: a \`retention.ms\`, \`retention.bytes\` or \`cleanup.policy\` whose limits they already exceed, stricter compaction that already applies to them, or disabling the tiered storage that holds them | The next retention check or compaction can delete those records. A plain \`30\` means 30 milliseconds, so write \`30d\` for days. |
 | \`mirrors promote\`, \`mirrors failover\`, \`mirrors create --reverse\` | They cannot be undone. |
 
 If a command cannot read the topic's configs, its segments or the groups' offsets, it prints a warning and proceeds. Apache Kafka does not

@@ -27,6 +27,8 @@ export const REJECTED_RECORDS: ProblemKind = {
 
 /** Longer than the retry backoff of clients, so a limit that keeps rejecting one is reported without gaps. */
 export const RECENT_REJECTION_MS = 30_000;
+/** Producers do not retry these. One that sends every minute is reported without gaps, and a single rejection fires no alert. */
+const RECENT_INVALID_MS = 180_000;
 const MAX_SUBJECTS = 100;
 
 type Latest<Each> = BoundedMap<string, { readonly rejection: Each; readonly atMs: number }>;
@@ -51,15 +53,15 @@ export class Rejections {
   }
 
   recent(): Rejection[] {
-    return this.#recentIn(this.#ofLimits);
+    return this.#recentIn(this.#ofLimits, RECENT_REJECTION_MS);
   }
 
   recentInvalid(): RecordRejection[] {
-    return this.#recentIn(this.#ofRecords);
+    return this.#recentIn(this.#ofRecords, RECENT_INVALID_MS);
   }
 
-  #recentIn<Each>(latest: Latest<Each>): Each[] {
-    const sinceMs = this.#clock.monotonicMs() - RECENT_REJECTION_MS;
+  #recentIn<Each>(latest: Latest<Each>, maxAgeMs: number): Each[] {
+    const sinceMs = this.#clock.monotonicMs() - maxAgeMs;
     return [...latest.values()].filter(({ atMs }) => atMs > sinceMs).map(({ rejection }) => rejection);
   }
 }

@@ -77,7 +77,7 @@ export function createProgram(version: string): Command {
     .configureOutput({
       writeOut: (text) => process.stdout.write(text),
       writeErr: (text) => process.stderr.write(text),
-      outputError: (text, write) => write(hideUrlCredentials(hideExcessArguments(text))),
+      outputError: (text, write) => write(hideUrlCredentials(hideUnexpectedValues(text))),
     })
     .addHelpText('after', FOOTER);
   for (const [title, commands] of GROUPS) {
@@ -97,9 +97,11 @@ export function createProgram(version: string): Command {
   return program;
 }
 
-/** Commander lists all arguments if there are too many, and the extra one is often a password. */
-function hideExcessArguments(text: string): string {
-  return text.replace(/^(error: too many arguments.*? but got \d+):.*$/s, '$1.\n');
+/** Commander quotes excess arguments and the value of an unknown option, which are often passwords. */
+function hideUnexpectedValues(text: string): string {
+  return text
+    .replace(/^(error: too many arguments.*? but got \d+):.*$/s, '$1.\n')
+    .replace(/^(error: unknown option '(?:--[^=]*(?==)|-[^-])).*'/s, "$1'");
 }
 
 const VERB_ALIASES: Readonly<Record<string, string>> = { list: 'ls', delete: 'rm' };

@@ -132,7 +132,18 @@ describe('keeping fewer records in a script', () => {
     await commit('files', 101);
     await refused('topics alter files --config retention.bytes=1MiB', /beyond the new size limit.* needs --yes/);
     await refused('topics alter files --config cleanup.policy=compact', /can be compacted at once.* needs --yes/);
-    await applied('topics alter files --config retention.bytes=2MiB');
+    await applied('topics alter files --config retention.bytes=1500000');
+    await applied('topics alter files --config cleanup.policy=compact --config min.compaction.lag.ms=7d');
+    await applied('topics alter files --config min.compaction.lag.ms=3d --config delete.retention.ms=12h');
+  });
+
+  it('spares the active segment, unless a maximum compaction lag rolls it', async () => {
+    await create('events', {}, [1, 1]);
+    await commit('events', 0);
+    await applied('topics alter events --config retention.bytes=1');
+    const compact = 'topics alter events --config cleanup.policy=compact --config max.compaction.lag.ms';
+    await refused(`${compact}=1h`, /can be compacted at once.* needs --yes/);
+    await applied(`${compact}=2d`);
   });
 
   it('needs no --yes for a queue, which keeps its unfinished jobs', async () => {
@@ -210,4 +221,5 @@ it('a broker is not called empty while it has topics that the user may not descr
   await isRefused('cluster drain 4 --execute --watch');
   await site.cluster.broker(4).stop();
   await eventually(() => isRefused('cluster unregister 4 --dry-run'));
+  await isRefused('cluster drain 4 --execute --watch');
 });

@@ -8,12 +8,13 @@ function record(waits: FsyncWaits, fromS: number, count: number, waitMs: number)
   return waits;
 }
 
-test('a disk is slow once all commits have been slow for 30 s, until one is fast', () => {
+test('a disk is slow once nearly all commits have been slow for 30 s, until a window is fast', () => {
   const waits = record(new FsyncWaits(), 0, 30, 200);
   assert.equal(waits.slowAverageMs(30_000), undefined);
   assert.equal(record(waits, 30, 1, 200).slowAverageMs(31_000), 200);
-  assert.equal(record(waits, 31, 1, 3).slowAverageMs(32_000), undefined);
-  assert.deepEqual([waits.count, waits.totalMs], [32, 6203]);
+  assert.equal(record(record(waits, 31, 1, 0), 32, 9, 200).slowAverageMs(41_000), 180);
+  assert.equal(record(waits, 41, 11, 3).slowAverageMs(52_000), undefined);
+  assert.deepEqual([waits.count, waits.totalMs], [52, 8033]);
 });
 
 test('one long stall, a hard disk and bursts between idle minutes do not count as slow', () => {

@@ -1,44 +1,46 @@
 /** An fsync on a cloud volume takes a few milliseconds, and one on a hard disk up to about 30. */
 const SLOW_MS = 50;
-const MIN_SLOW_DURATION_MS = 30_000;
-const MIN_SLOW_COMMITS = 5;
+/** A burst of load or a busy event loop delays only some commits, and a throttled volume lets a few through. */
+const MIN_SLOW_SHARE = 0.8;
+const WINDOW_MS = 10_000;
+const MIN_SLOW_WINDOWS = 3;
 /** After this long without a commit, nothing is known about the disk. */
 const MAX_IDLE_MS = 60_000;
 
-interface SlowCommits {
-  readonly sinceMs: number;
-  lastMs: number;
-  count: number;
-  totalMs: number;
-}
+const windowFrom = (startMs: number) => ({ startMs, count: 0, slowCount: 0, totalMs: 0 });
 
 /** How long the commits of a log directory wait for an fsync, of the journal or of their own log. */
 export class FsyncWaits {
   count = 0;
   totalMs = 0;
-  /** A single fast commit ends the run: a burst of load or a busy event loop delays only some of them. */
-  #slow: SlowCommits | undefined;
+  #lastMs = Number.NEGATIVE_INFINITY;
+  #window = windowFrom(0);
+  /** The number of consecutive slow windows, and the average wait in the last one. */
+  #slowWindows = 0;
+  #averageMs = 0;
 
   record(startMs: number, endMs: number): void {
+    if (startMs - this.#lastMs > MAX_IDLE_MS) {
+      this.#window = windowFrom(startMs);
+      this.#slowWindows = 0;
+    }
     const waitMs = endMs - startMs;
+    this.#lastMs = endMs;
     this.count++;
     this.totalMs += waitMs;
-    if (waitMs < SLOW_MS) {
-      this.#slow = undefined;
-      return;
-    }
-    if (this.#slow === undefined || startMs - this.#slow.lastMs > MAX_IDLE_MS)
-      this.#slow = { sinceMs: startMs, lastMs: endMs, count: 0, totalMs: 0 };
-    this.#slow.lastMs = endMs;
-    this.#slow.count++;
-    this.#slow.totalMs += waitMs;
+    const window = this.#window;
+    window.count++;
+    window.totalMs += waitMs;
+    if (waitMs >= SLOW_MS) window.slowCount++;
+    if (endMs - window.startMs < WINDOW_MS) return;
+    this.#slowWindows = window.slowCount >= MIN_SLOW_SHARE * window.count ? this.#slowWindows + 1 : 0;
+    this.#averageMs = window.totalMs / window.count;
+    this.#window = windowFrom(endMs);
   }
 
-  /** The average wait, if all recent commits were slow. */
+  /** The recent average wait, if nearly all commits have been slow for a while. */
   slowAverageMs(nowMs: number): number | undefined {
-    if (this.#slow === undefined) return undefined;
-    const { sinceMs, lastMs, count, totalMs } = this.#slow;
-    const isSustained = count >= MIN_SLOW_COMMITS && lastMs - sinceMs >= MIN_SLOW_DURATION_MS;
-    return isSustained && nowMs - lastMs <= MAX_IDLE_MS ? totalMs / count : undefined;
+    const isSlow = this.#slowWindows >= MIN_SLOW_WINDOWS && nowMs - this.#lastMs <= MAX_IDLE_MS;
+    return isSlow ? this.#averageMs : undefined;
   }
 }

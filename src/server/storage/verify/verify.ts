@@ -42,6 +42,8 @@ export interface VerifyListeners {
 
 export interface VerifySummary {
   readonly partitions: number;
+  /** How many of them were checked only below their recovery point. */
+  readonly partlyChecked: number;
   readonly segments: number;
   readonly batches: number;
   readonly bytes: number;
@@ -108,6 +110,7 @@ export async function verifyDirectory(
   const sum = (count: (log: VerifiedLog) => number): number => logs.values().reduce((n, log) => n + count(log), 0);
   return {
     partitions: logs.size,
+    partlyChecked: pending.size,
     segments: sum(({ segments }) => segments),
     batches: sum(({ batches }) => batches),
     bytes: doneBytes,
@@ -193,7 +196,7 @@ function reportPendingReplay(directory: string, pending: ReadonlySet<string>, fi
     path: directory,
     problem: `a replay of the journal is pending, so the records after the recovery point of ${formatCounted(pending.size, 'partition')} were not checked`,
     recovery:
-      'the next startup restores them from the journal; start and stop the broker before you verify them, and before another program opens this directory',
+      'the next startup replays the journal, and then truncates those logs if it finds a corrupt batch; start and stop the broker before another program opens this directory',
   });
 }
 

@@ -32,6 +32,8 @@ export interface EffectLoss {
   readonly beyondBytes?: number;
   /** Only the records that have left the brokers' disks are lost. */
   readonly isTierOnly?: boolean;
+  /** Compaction spares records younger than `minAgeMs`, and the active segment until it has one older than `maxAgeMs`. */
+  readonly compacts?: { readonly minAgeMs: number; readonly maxAgeMs: number };
 }
 
 interface TopicState extends Transition {
@@ -53,6 +55,7 @@ export const TOPIC_CONFIGS = [
   'remote.storage.enable',
   'delete.retention.ms',
   'min.compaction.lag.ms',
+  'max.compaction.lag.ms',
   'max.message.bytes',
   'segment.bytes',
   'max.decompressed.message.bytes',
@@ -110,7 +113,13 @@ function* retention(state: Transition): Generator<Effect> {
 
 function* compaction(state: Transition): Generator<Effect> {
   if (!has(state.after, 'compact')) return;
-  const loss = (summary: string): EffectLoss => ({ cause: 'compaction', summary });
+  const loss = (summary: string, minAgeMs = 0): EffectLoss => {
+    const compacts = {
+      minAgeMs: Math.max(minAgeMs, limitOf(state.after['min.compaction.lag.ms'] || '0')),
+      maxAgeMs: limitOf(state.after['max.compaction.lag.ms']),
+    };
+    return { cause: 'compaction', summary, compacts };
+  };
   if (!has(state.before, 'compact')) {
     yield {
       text: 'all but the newest record of each key will be deleted',
@@ -126,7 +135,7 @@ function* compaction(state: Transition): Generator<Effect> {
   const tombstones = lowered(state, limitIn('delete.retention.ms'), formatExactDuration);
   if (tombstones) {
     const text = `tombstones will be deleted after ${tombstones.text} ${tombstones.was}, so slower consumers miss deletions`;
-    yield { text, loss: loss(`tombstones older than ${tombstones.text}`) };
+    yield { text, loss: loss(`tombstones older than ${tombstones.text}`, tombstones.limit) };
   }
   const lag = lowered(state, limitIn('min.compaction.lag.ms'), formatExactDuration);
   if (lag) {

@@ -1,41 +1,40 @@
 /** Finds the config changes that make unread records deletable at once, which a script must confirm. */
 import type { Cluster } from '../../../client/cluster/cluster.ts';
-import type { Offset } from '../../../common/base/units.ts';
+import { type Offset, partitionName } from '../../../common/base/units.ts';
 import type { PartitionOutline } from '../../../common/protocol/apis/sluice-query.ts';
 import type { GroupSurvey } from '../cluster/all-groups.ts';
 import { readOutlines } from '../cluster/read-outlines.ts';
 import { groupsBehindRetention } from './data-loss.ts';
 import { countedNames } from './name-list.ts';
-import type { LimitedTopic, RetentionLoss } from './retention-timing.ts';
+import { firstOffsetsWithin, type LimitedTopic, type RetentionLoss } from './retention-timing.ts';
+
+interface PartitionFacts {
+  readonly outline: PartitionOutline;
+  /** The first offset that is younger than one of the loss's `compacts` ages. */
+  readonly firstWithin: (ageMs: number) => Offset;
+}
 
 interface Rule {
-  readonly appliesTo: (loss: RetentionLoss) => boolean;
-  /** The offset below which records become deletable. Undefined if it is unknown. */
-  readonly before: (loss: RetentionLoss, outline: PartitionOutline | undefined) => Offset | undefined;
+  /** The offset below which the loss makes records deletable. Undefined if that is unknown, or if the rule does not apply. */
+  readonly before: (loss: RetentionLoss, facts: PartitionFacts | undefined) => Offset | undefined;
   /** Completes "unread records of 1 group ...". */
   readonly text: string;
 }
 
 const RULES: readonly Rule[] = [
+  { before: ({ before }) => before, text: 'are already older than the new retention time' },
   {
-    appliesTo: ({ olderThanMs }) => olderThanMs !== undefined,
-    before: ({ before }) => before,
-    text: 'are already older than the new retention time',
-  },
-  {
-    appliesTo: ({ beyondBytes }) => beyondBytes !== undefined,
-    before: ({ beyondBytes }, outline) => outline && firstOffsetWithin(beyondBytes!, outline),
+    before: ({ beyondBytes }, facts) =>
+      beyondBytes === undefined ? undefined : facts && keptFrom(beyondBytes, facts.outline),
     text: 'are already beyond the new size limit',
   },
   {
-    appliesTo: ({ isTierOnly }) => isTierOnly === true,
-    before: (_, outline) => outline?.localStartOffset,
+    before: ({ isTierOnly }, facts) => (isTierOnly ? facts?.outline.localStartOffset : undefined),
     text: 'are only in tiered storage',
   },
   {
-    appliesTo: ({ cause }) => cause === 'compaction',
-    before: (_, outline) => outline?.segmentStarts.at(-1),
-    text: 'are in closed segments, which can be compacted at once',
+    before: ({ compacts }, facts) => compacts && facts && compactedTo(compacts, facts),
+    text: 'can be compacted at once',
   },
 ];
 
@@ -46,31 +45,57 @@ export async function configHazard(
   { losses, readers }: { readonly losses: readonly RetentionLoss[]; readonly readers: GroupSurvey },
 ): Promise<string | undefined> {
   if (readers.groups.length === 0) return undefined;
-  const outlines = new Map<string, ReadonlyMap<number, PartitionOutline>>();
-  const outlined = new Set(losses.filter(({ olderThanMs }) => olderThanMs === undefined).map(({ topic }) => topic));
-  for (const { topic, layout } of topics)
-    if (outlined.has(topic)) outlines.set(topic, await readOutlines(cluster, topic, layout));
-  for (const { appliesTo, before, text } of RULES) {
-    const deletable = losses
-      .filter(appliesTo)
-      .map((loss) => ({ ...loss, before: before(loss, outlines.get(loss.topic)?.get(loss.partition)) }));
+  const facts = new Map<string, PartitionFacts>();
+  const byTopic = Map.groupBy(
+    losses.filter(({ olderThanMs }) => olderThanMs === undefined),
+    ({ topic }) => topic,
+  );
+  for (const each of topics)
+    if (byTopic.has(each.topic))
+      for (const entry of await readFacts(cluster, each, byTopic.get(each.topic)!)) facts.set(...entry);
+  for (const { before, text } of RULES) {
+    const deletable = losses.map((loss) => ({
+      ...loss,
+      before: before(loss, facts.get(partitionName(loss.topic, loss.partition))),
+    }));
     const behind = await groupsBehindRetention(cluster, deletable, readers);
     if (behind.length > 0) return `unread records of ${countedNames(behind, 'group')} ${text}`;
   }
   return undefined;
 }
 
-/**
- * Where the newest `limitBytes` of a partition begin. It is estimated only inside the segment that straddles the limit, which retention
- * keeps. Segments of unknown size count as beyond the limit.
- */
-function firstOffsetWithin(limitBytes: number, outline: PartitionOutline): Offset | undefined {
-  const { segmentStarts, segmentBytes, endOffset } = outline;
-  let [leftBytes, end] = [limitBytes, endOffset];
-  for (const [index, bytes] of [...segmentBytes.entries()].reverse()) {
-    const start = segmentStarts[index]!;
-    if (bytes > leftBytes) return end - Math.floor(((end - start) * leftBytes) / bytes);
-    [leftBytes, end] = [leftBytes - bytes, start];
-  }
-  return segmentBytes.length === 0 ? segmentStarts.at(-1) : end;
+/** By partition name. Omits unavailable partitions. */
+async function readFacts(cluster: Cluster, { topic, layout }: LimitedTopic, losses: readonly RetentionLoss[]) {
+  const partitions = layout.map(({ partition }) => ({ topic, partition }));
+  const offsets = new Map<number, ReadonlyMap<string, Offset>>();
+  for (const ageMs of new Set(losses.flatMap(({ compacts }) => Object.values(compacts ?? {}))))
+    if (ageMs > 0 && Number.isFinite(ageMs)) offsets.set(ageMs, await firstOffsetsWithin(cluster, partitions, ageMs));
+  return Array.from(await readOutlines(cluster, topic, layout), ([partition, outline]): [string, PartitionFacts] => {
+    const name = partitionName(topic, partition);
+    const firstWithin = (ageMs: number): Offset =>
+      ageMs === 0 ? outline.endOffset : (offsets.get(ageMs)?.get(name) ?? 0);
+    return [name, { outline, firstWithin }];
+  });
+}
+
+/** Retention deletes a segment once the newer ones alone reach the limit. Segments of unknown size count as deletable. */
+function keptFrom(
+  limitBytes: number,
+  { segmentStarts, segmentBytes, endOffset }: PartitionOutline,
+): Offset | undefined {
+  if (limitBytes === 0) return endOffset;
+  if (segmentBytes.length === 0) return segmentStarts.at(-1);
+  let index = segmentBytes.length - 1;
+  for (let keptBytes = segmentBytes[index]!; keptBytes < limitBytes && index > 0;) keptBytes += segmentBytes[--index]!;
+  return segmentStarts[index];
+}
+
+function compactedTo(
+  { minAgeMs, maxAgeMs }: NonNullable<RetentionLoss['compacts']>,
+  { outline, firstWithin }: PartitionFacts,
+): Offset | undefined {
+  const activeStart = outline.segmentStarts.at(-1);
+  if (activeStart === undefined) return undefined;
+  const isRolled = firstWithin(maxAgeMs) > Math.max(activeStart, outline.startOffset);
+  return Math.min(firstWithin(minAgeMs), isRolled ? outline.endOffset : activeStart);
 }

@@ -1,6 +1,5 @@
 /** Plans a config change by applying the rules in config-effects.ts to the cluster's current state. */
 
-import { availableOffsets } from '../../../client/admin/availability.ts';
 import type { ConfigChange } from '../../../client/admin/configs.ts';
 import { allOrThrow } from '../../../client/admin/outcome.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
@@ -32,7 +31,7 @@ import { nameList } from './name-list.ts';
 import type { Plan, Target } from './plan.ts';
 import { topicIdentity } from './preview.ts';
 import { rejectionOf } from './rejections.ts';
-import { type RetentionLoss, retentionTiming } from './retention-timing.ts';
+import { firstOffsetsWithin, type RetentionLoss, retentionTiming } from './retention-timing.ts';
 
 interface AffectedTopic {
   readonly topic: string;
@@ -228,20 +227,6 @@ async function lossesOf(cluster: Cluster, topics: readonly AffectedTopic[]): Pro
     if (each.olderThanMs === undefined && !fits) losses.push(each);
   }
   return losses;
-}
-
-/**
- * Finds each partition's first offset within `ageMs`, or Infinity if all its records are older. Omits unavailable
- * partitions.
- */
-async function firstOffsetsWithin(cluster: Cluster, partitions: readonly TopicPartition[], ageMs: number) {
-  const at = Math.max(0, Math.floor(cluster.dependencies.clock.wallMs() - ageMs));
-  const { results } = await availableOffsets(cluster, partitions, at).catch(recoverWith({ results: [] }));
-  return new Map(
-    results.map(({ topic, partition, offset }) => {
-      return [partitionName(topic, partition), offset < 0 ? Number.POSITIVE_INFINITY : offset];
-    }),
-  );
 }
 
 async function partitionSizes(cluster: Cluster, topics: readonly string[]): Promise<Map<string, number>> {

@@ -1,13 +1,16 @@
 /** Says which records a lower retention limit deletes now, and which later. Brokers delete only whole segments. */
+import { availableOffsets } from '../../../client/admin/availability.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import type { PartitionInfo } from '../../../client/cluster/metadata-cache.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
 import { formatCounted, formatExactDuration } from '../../../common/base/text/quantities.ts';
+import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
 import type { PartitionOutline } from '../../../common/protocol/apis/sluice-query.ts';
 import { readOutlines } from '../cluster/read-outlines.ts';
 import type { EffectLoss } from './config-effects.ts';
 import type { DataLoss } from './data-loss.ts';
 
-export type RetentionLoss = DataLoss & Pick<EffectLoss, 'olderThanMs' | 'beyondBytes' | 'isTierOnly'>;
+export type RetentionLoss = DataLoss & Pick<EffectLoss, 'olderThanMs' | 'beyondBytes' | 'isTierOnly' | 'compacts'>;
 
 export interface LimitedTopic {
   readonly topic: string;
@@ -62,4 +65,18 @@ function laterSentence({ olderThanMs }: EffectLoss): string {
   return olderThanMs === undefined
     ? 'Later, the oldest segment is deleted whenever the newer ones alone reach the size limit. The active segment stays until segment.bytes or segment.ms closes it.'
     : `Later, each segment is deleted once its newest record is older than ${formatExactDuration(olderThanMs)}. Until then, its older records stay too.`;
+}
+
+/**
+ * Finds each partition's first offset within `ageMs`, or Infinity if all its records are older. Omits unavailable
+ * partitions.
+ */
+export async function firstOffsetsWithin(cluster: Cluster, partitions: readonly TopicPartition[], ageMs: number) {
+  const at = Math.max(0, Math.floor(cluster.dependencies.clock.wallMs() - ageMs));
+  const { results } = await availableOffsets(cluster, partitions, at).catch(recoverWith({ results: [] }));
+  return new Map(
+    results.map(({ topic, partition, offset }) => {
+      return [partitionName(topic, partition), offset < 0 ? Number.POSITIVE_INFINITY : offset];
+    }),
+  );
 }

@@ -209,9 +209,22 @@ async function watchUntilReassigned(
     reportError(new SluiceError('REASSIGNMENT_CANCELLED', message, { remedy }));
     return;
   }
-  for (const outcome of await admin.electLeaders('preferred')) if (!outcome.ok) printMessage(outcome.error.message);
+  await electPreferredLeaders(admin);
   if (drainedId === undefined) printMessage('all replicas are in place');
   else await checkDrained(cluster, drainedId);
+}
+
+/** The response to an election also names the topics that the user may not describe. */
+async function electPreferredLeaders(admin: Admin): Promise<void> {
+  const failed = (await admin.electLeaders('preferred')).filter((outcome) => !outcome.ok);
+  if (failed.length === 0) return;
+  const visible = new Set((await admin.listTopics()).map(({ name }) => name));
+  for (const { topic, error } of failed) if (visible.has(topic)) printMessage(error.message);
+  const hidden = failed.filter(({ topic }) => !visible.has(topic)).length;
+  if (hidden > 0)
+    printMessage(
+      `the preferred leader was not elected for ${formatCounted(hidden, 'partition')} that you may not describe`,
+    );
 }
 
 /** Fails the command if the broker has replicas that this user cannot move. Returns true if it is known to have none. */

@@ -85,7 +85,8 @@ async function verifyOne(directory: string, { json }: VerifyOptions): Promise<Ve
   );
   progress?.end();
   const seconds = (systemClock.monotonicMs() - startedMs) / 1000;
-  if (json) printLine(JSON.stringify({ type: 'summary', directory, ...summary, seconds }));
+  const { partlyChecked: _, ...totals } = summary;
+  if (json) printLine(JSON.stringify({ type: 'summary', directory, ...totals, seconds }));
   else printMessage(summaryOf(directory, summary, seconds));
   return summary;
 }
@@ -105,7 +106,7 @@ function printFinding({ severity, path, position, offset, problem, recovery }: F
 }
 
 function summaryOf(directory: string, summary: VerifySummary, seconds: number): string {
-  const { partitions, segments, batches, bytes, findings } = summary;
+  const { partitions, partlyChecked, segments, batches, bytes, findings } = summary;
   const { error, warning } = findings;
   const checked = [
     formatCounted(partitions, 'partition'),
@@ -117,5 +118,9 @@ function summaryOf(directory: string, summary: VerifySummary, seconds: number): 
     error + warning === 0
       ? colours.green('no problems')
       : `${formatCounted(error, 'error')}, ${formatCounted(warning, 'warning')}`;
-  return `${directory}: ${verdict} (${checked})`;
+  const rest =
+    partlyChecked === 0
+      ? ''
+      : `, but the latest records of ${formatCounted(partlyChecked, 'partition')} were not checked`;
+  return `${directory}: ${verdict}${rest} (${checked})`;
 }
