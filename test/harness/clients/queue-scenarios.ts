@@ -200,15 +200,16 @@ export const QUEUE_SCENARIOS: Readonly<Record<string, (scenario: QueueScenario) 
     await client.producer().sendAll(['a', 'b', 'c', 'd'].map((value) => ({ topic: name, value })));
     const consumer = client.shareConsumer({ groupId: name, topics: [name], value: string });
     const [a, b, c, d] = await receive(consumer, 4);
-    while (!b!.signal.aborted) {
-      assert.deepEqual(await Promise.all([a!.renew(), c!.renew(), d!.renew()]), [true, true, true]);
+    // Only the first record waits behind no other, so the renewals of the others do not keep it.
+    while (!a!.signal.aborted) {
+      assert.deepEqual(await Promise.all([b!.renew(), c!.renew(), d!.renew()]), [true, true, true]);
       await sleep(100);
     }
-    assert.equal(b!.signal.reason.code, 'LOCK_LOST');
-    const results = await Promise.all([a!.accept(), b!.accept(), c!.reject(), d!.release(), a!.release()]);
+    assert.equal(a!.signal.reason.code, 'LOCK_LOST');
+    const results = await Promise.all([b!.accept(), a!.accept(), c!.reject(), d!.release(), b!.release()]);
     assert.deepEqual(results, [true, false, true, true, false]);
     const again = await receive(consumer, 2);
-    assert.deepEqual(again.map(({ value, deliveryCount }) => `${value} ${deliveryCount}`).sort(), ['b 2', 'd 2']);
+    assert.deepEqual(again.map(({ value, deliveryCount }) => `${value} ${deliveryCount}`).sort(), ['a 2', 'd 2']);
   },
 
   async 'a group without renewals refuses them, and the lock stays'(scenario) {
