@@ -221,7 +221,7 @@ test('a topic that requires a schema does not accept dead letters', async () => 
     { topic: 'dlq.jobs', isDefault: false },
     { topic: 'jobs', partition: 0 },
   );
-  assert.match(target.kind === 'forbidden' ? target.problem : '', /requires a schema/);
+  assert.match(target.kind === 'retry' ? target.problem : '', /requires a schema/);
 });
 
 test('with the registry disabled, validation uses the schemas of another registry', async () => {
