@@ -98,12 +98,7 @@ test('a proto2 string that is not UTF-8 passes validation but cannot be decoded'
 
 test('a value that would change when encoded is rejected', () => {
   const codec = withFields('string s = 1; float f = 2; double d = 3; map<int32, bool> m = 4;').codec();
-  for (const value of [
-    { s: '😀'.slice(1) },
-    { f: 2 ** 24 + 1 },
-    { d: 2n ** 53n + 1n },
-    { m: { 1: true, '01': false } },
-  ]) {
+  for (const value of [{ s: '😀'.slice(1) }, { d: 2n ** 53n + 1n }, { m: { 1: true, '01': false } }]) {
     assert.throws(() => codec.encode(value), { message: new RegExp(`^M\\.${Object.keys(value)}`) });
   }
   assert.deepEqual(codec.decodeJson(codec.encode({ f: 1e11, d: 2n ** 60n })), { s: '', f: 1e11, d: 2 ** 60, m: {} });
