@@ -148,8 +148,11 @@ export class Producer<K, V> implements AsyncDisposable {
     },
     describeOutage: (nowMs) => {
       const stall = this.#producer.findStall(nowMs);
-      if (stall !== undefined) return `cannot ${stall.action}: ${describeFailure(stall.contact.cause)}`;
-      return this.#schemas?.waiting && 'is waiting for the schema registry';
+      if (stall === undefined) return this.#schemas?.waiting && 'is waiting for the schema registry';
+      const { cause } = stall.contact;
+      // Without any broker, a commit would fail too, and the client already reports that outage.
+      if (cause instanceof SluiceError && cause.code === 'CLUSTER_UNREACHABLE') return undefined;
+      return `cannot ${stall.action}: ${describeFailure(cause)}`;
     },
   };
 
