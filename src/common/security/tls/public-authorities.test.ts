@@ -21,7 +21,9 @@ test('the CAs of NODE_EXTRA_CA_CERTS are added to the bundled ones, even with --
   assert.equal(found.at(-1).trim(), certificate.trim());
 });
 
-test("the system's CAs are trusted only with NODE_USE_SYSTEM_CA", { skip: process.platform !== 'linux' }, () => {
+test("the system's CAs are trusted only with NODE_USE_SYSTEM_CA", {
+  skip: process.platform !== 'linux' && 'only Linux reads SSL_CERT_FILE',
+}, () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'sluice-ca-'));
   const { certificate } = createAuthority({ name: 'company', validity: { fromMs: 0, untilMs: 1e12 } }, systemRandom);
   const path = join(directory.path, 'ca.pem');
