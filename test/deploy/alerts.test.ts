@@ -104,7 +104,7 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
 
   'a consumer has a dead letter': async ({ admin, connect, fire }) => {
     await using client = connect();
-    await admin.createTopics([{ name: 'usage' }]);
+    await admin.createTopics([{ name: 'usage' }, { name: 'usage-failed' }]);
     await client.producer().send({ topic: 'usage', value: 'poison' });
     const consumer = client.consumer({ groupId: 'totals', topics: ['usage'], until: 'end' });
     await consumer.run(() => assert.fail('no meter'), { retries: 0, deadLetterTopic: 'usage-failed' });
