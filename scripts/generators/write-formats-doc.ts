@@ -83,7 +83,8 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
         'A local index of one `__remote_log_metadata` partition. The index can be rebuilt from the partition.',
       'remote-log-index-cache/range-*':
         'Cached ranges of remote segments, which are used only by the process that downloaded them.',
-      'console-history.*': "Stores the [console's metrics history](../reference/console-reference.md#chart-history).",
+      'console-history.*':
+        "Stores the [console's metrics history](../guides/console.md#check-cluster-health-and-consumer-lag).",
       '*/sluice-has-*':
         'Marks a partition that is a queue or uses delayed delivery, so that the broker can detect when the corresponding config is lost from the metadata.',
       '*/sluice-gaps-below-*':
