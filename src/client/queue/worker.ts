@@ -130,7 +130,6 @@ export class Worker<V> {
       },
       onRecordsEnd: () => {
         this.#arrivedMs = undefined;
-        if (!this.#isSorted) this.#sortByPriority();
         if (this.#isStopping) this.#handBack(Infinity);
         this.#startJobs();
       },
@@ -242,6 +241,7 @@ export class Worker<V> {
 
   #startJobs(): void {
     const { clock } = this.#cluster.dependencies;
+    if (!this.#isSorted) this.#sortByPriority();
     while (this.#running.size < this.#concurrency && this.#nextWaiting < this.#waiting.length) {
       if (this.#waiting[this.#nextWaiting]!.schemas?.isLoading) break;
       const nowMs = clock.monotonicMs();

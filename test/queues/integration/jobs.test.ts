@@ -4,6 +4,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
+import { START_WINDOW_MS } from '../../../src/common/protocol/apis/job-limits.ts';
 import { Client, type EmbeddedBroker, type Job, startBroker } from '../../../src/index.ts';
 import { numbers, QUEUE_BROKER_SETTINGS, sorted, until } from '../../harness/clients/queue-scenarios.ts';
 
@@ -16,6 +17,19 @@ after(() => broker?.close());
 const connect = (to = broker): Client => new Client({ brokers: to.bootstrapServers });
 /** Only a test that hangs gets this far. */
 const WAIT = { timeoutMs: 150_000 };
+
+test('jobs that a stalled worker has to confirm with the leader still start in priority order', async () => {
+  await using client = connect();
+  const queue = client.queue<number>('stalled');
+  await queue.addAll([9, 6, 2, 1].map((priority) => ({ value: priority, priority })));
+  const seen: number[] = [];
+  const handler = ({ value }: Job<number>): void => {
+    if (seen.push(value) === 1) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, START_WINDOW_MS + 100);
+  };
+  void queue.process(handler, { concurrency: 4 });
+  await until('all jobs have run', () => seen.length === 4);
+  assert.deepEqual(seen, [1, 2, 6, 9]);
+});
 
 describe('jobs', { concurrency: true, timeout: 180_000 }, () => {
   test('an id is deduplicated until its job finishes, and uid distinguishes the next job with that id', async () => {
