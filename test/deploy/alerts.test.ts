@@ -230,12 +230,20 @@ const OUTAGES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await admin.deleteTopic('ledger');
   },
 
-  'a full disk': async ({ cluster, fire }) => {
+  'a full disk': async ({ cluster, admin, connect, fire }) => {
     const disk = cluster.broker(2).environment.disk!;
     const instance = instanceOf(cluster, 2);
+    await admin.createTopics([{ name: 'scans', assignments: [[2]] }]);
     disk.fill();
-    await fire({ DiskSpaceLow: { instance }, DiskFull: { instance } });
+    {
+      // The broker deletes its journal to make room, so records have to use up that space too.
+      await using client = connect();
+      const producer = client.producer({ deliveryTimeoutMs: 3000 });
+      await using _writes = repeat(() => producer.send({ topic: 'scans', value: randomBytes(200_000) }));
+      await fire({ DiskSpaceLow: { instance }, DiskFull: { instance } });
+    }
     disk.free();
+    await admin.deleteTopic('scans');
   },
 
   'a log directory that fails': async ({ cluster, fire }) => {
