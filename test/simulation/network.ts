@@ -7,6 +7,7 @@
  */
 import type { Random } from '../../src/common/base/random.ts';
 import type { SimulatedClock } from '../../src/common/base/simulated-clock.test-support.ts';
+import type { ResolveListener } from '../../src/common/network/host-resolver.ts';
 import type { ServerListener, Transport, TransportServer } from '../../src/common/network/transport.ts';
 import { SimulatedDns } from './dns.ts';
 import {
@@ -213,7 +214,7 @@ export class SimulatedNetwork implements SocketNetwork {
         socket.listener = listener;
         this.#sockets.add(socket);
         listener.onPhase?.('dns');
-        resolver.resolve(address.host, (outcome) => {
+        const onOutcome: ResolveListener = (outcome) => {
           if (!socket.isConnecting) return;
           if (outcome instanceof Error) return socket.fail(outcome);
           listener.onPhase?.('tcp');
@@ -224,7 +225,8 @@ export class SimulatedNetwork implements SocketNetwork {
             if (outcome.isCached)
               socket.onGone = resolver.verify(address.host, socket.remoteAddress, () => socket.destroy());
           });
-        });
+        };
+        resolver.resolve(address.host, onOutcome, address);
         return socket;
       },
     };

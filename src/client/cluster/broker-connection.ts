@@ -14,7 +14,7 @@ import { type BrokerVersions, HANDSHAKE_TIMEOUT_MS, HANDSHAKE_VERSIONS, requestA
 import { withCertificateProblem } from './certificate-errors.ts';
 import type { ClientDependencies } from './dependencies.ts';
 import { isRouted, MisdirectedRequests } from './misdirected-requests.ts';
-import { checkClusterId, type ExpectedPeer } from './peer-check.ts';
+import { checkClusterId, clusterToExpect, type ExpectedPeer } from './peer-check.ts';
 import { notABroker } from './unreachable.ts';
 
 export interface RequestOptions {
@@ -63,11 +63,12 @@ export class BrokerConnection {
     expected?: ExpectedPeer,
   ): Promise<BrokerConnection> {
     const { signal } = options;
+    const verifiesPeer = expected === undefined || clusterToExpect(endpoint, expected.clusterId, clock) !== undefined;
     let failure: unknown;
     // A broker that does not support this version of ApiVersions may respond in another layout or close the
     // connection, so the next version needs a new connection.
     for (const version of HANDSHAKE_VERSIONS) {
-      const channel = await connect({ ...options, host: endpoint.host, port: endpoint.port }).catch(
+      const channel = await connect({ ...options, host: endpoint.host, port: endpoint.port, verifiesPeer }).catch(
         (error: unknown) => {
           throw signal?.aborted === true ? clientClosed() : error;
         },

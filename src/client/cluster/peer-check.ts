@@ -58,11 +58,16 @@ interface Peer {
   requestMetadata(): Promise<MetadataResponse>;
 }
 
+/** The cluster that a cached address must lead to. If it is undefined, the connection has to wait for DNS. */
+export function clusterToExpect(endpoint: Endpoint, known: string | null, clock: Clock): string | null | undefined {
+  return known ?? lastClusters.get(clock)?.get(formatEndpoint(endpoint));
+}
+
 /** Rejects with WrongPeerError. */
 export async function checkClusterId(peer: Peer, known: string | null, clock: Clock): Promise<void> {
   const { endpoint, usesCachedAddress } = peer;
   if (known === null && !usesCachedAddress) return;
-  const expected = known ?? lastClusters.get(clock)?.get(formatEndpoint(endpoint));
+  const expected = clusterToExpect(endpoint, known, clock);
   if (expected === undefined) throw new WrongPeerError(endpoint, 'cannot be verified while DNS is slow or down');
   const { errorCode, clusterId } = await peer.requestMetadata();
   if (errorCode !== ErrorCode.NONE) throw lookupError(errorCode, 'cluster metadata');

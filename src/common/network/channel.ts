@@ -13,6 +13,7 @@ import { UnencodableMessage, UnsupportedField } from '../protocol/message-errors
 import type { Api, DecodedFields, EncodableFields, Fields } from '../protocol/schema.ts';
 import { type FrameAllocator, freshMemory, unpooledMemory } from './frame-memory.ts';
 import { FRAME_PREFIX_BYTES, FrameReader } from './frame-reader.ts';
+import type { ResolveOptions } from './host-resolver.ts';
 import { MemoryBudget } from './memory-budget.ts';
 import { IssuerError, logIn, type SaslLogin } from './sasl-login.ts';
 import {
@@ -24,7 +25,7 @@ import {
 } from './transport.ts';
 import type { UpgradedConnection, UpgradeReceiver } from './upgrade.ts';
 
-export interface ChannelOptions {
+export interface ChannelOptions extends ResolveOptions {
   readonly host: string;
   readonly port: number;
   readonly clientId: string | null;
@@ -238,8 +239,8 @@ class BrokerChannel implements Channel {
     this.#reader = new FrameReader(limits, this.#received, { take });
     this.#settleConnect = settle;
     this.#armConnectTimer('tcp');
-    const { host, port, tls, signal } = options;
-    this.#socket = (deps.transport ?? nodeTransport).connect({ host, port, tls }, this.#listener(deps));
+    const { host, port, tls, verifiesPeer, signal } = options;
+    this.#socket = (deps.transport ?? nodeTransport).connect({ host, port, tls, verifiesPeer }, this.#listener(deps));
     signal?.addEventListener('abort', this.stopConnecting);
     if (signal?.aborted === true) this.stopConnecting();
   }

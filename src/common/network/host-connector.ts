@@ -6,12 +6,18 @@
 import { isIP, type LookupFunction, type Socket } from 'node:net';
 import { type Clock, systemClock, type Timer } from '../base/clock.ts';
 import { systemErrorCode } from '../base/errors.ts';
-import { type HostAddress, HostResolver, systemResolver } from './host-resolver.ts';
+import {
+  type HostAddress,
+  HostResolver,
+  type ResolveListener,
+  type ResolveOptions,
+  systemResolver,
+} from './host-resolver.ts';
 
 /** Time after which the next address is tried as well. */
 const NEXT_ADDRESS_MS = 250;
 
-export interface HostConnectorOptions {
+export interface HostConnectorOptions extends ResolveOptions {
   readonly host: string;
   /** Starts to connect to one address. */
   readonly open: (address: string) => Socket;
@@ -54,12 +60,13 @@ export class HostConnector {
       return;
     }
     listener.onPhase?.('dns');
-    this.#cancelLookup = this.#resolver.resolve(host, (outcome) => {
+    const onOutcome: ResolveListener = (outcome) => {
       if (outcome instanceof Error) return this.#end(() => listener.onFailure(outcome));
       listener.onPhase?.('tcp');
       this.#isCached = outcome.isCached;
       this.#begin(alternating(outcome.addresses));
-    });
+    };
+    this.#cancelLookup = this.#resolver.resolve(host, onOutcome, options);
   }
 
   /** Whether DNS has not confirmed the addresses. */

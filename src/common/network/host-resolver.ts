@@ -28,6 +28,11 @@ export interface Resolution {
   readonly isCached: boolean;
 }
 
+export interface ResolveOptions {
+  /** Whether the caller can tell that a cached address now leads to another peer. Default true. */
+  readonly verifiesPeer?: boolean | undefined;
+}
+
 export type ResolveListener = (outcome: Resolution | Error) => void;
 
 interface HostState {
@@ -59,7 +64,7 @@ export class HostResolver {
    * Calls `listener` once, possibly synchronously. Fails only if the name has no cached addresses. Returns a cancel function.
    * A caller that cannot verify its peer gets cached addresses only once a lookup has failed, and never for an unknown name.
    */
-  resolve(host: string, onOutcome: ResolveListener, { verifiesPeer = true } = {}): () => void {
+  resolve(host: string, onOutcome: ResolveListener, { verifiesPeer = true }: ResolveOptions = {}): () => void {
     const rotation = this.#rotation;
     const listener: ResolveListener = (outcome) =>
       onOutcome(outcome instanceof Error ? outcome : rotated(outcome, rotation));

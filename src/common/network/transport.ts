@@ -17,7 +17,7 @@ import { applyOnRead, DirectTlsWriter, type ReadOptions } from '../base/node-int
 import { checkBind } from './check-bind.ts';
 import { firstRead, SHARED_READ_BYTES, sharedRead } from './frame-reader.ts';
 import { HostConnector } from './host-connector.ts';
-import { type HostResolver, systemResolver } from './host-resolver.ts';
+import { type HostResolver, type ResolveOptions, systemResolver } from './host-resolver.ts';
 import { rejectShadowedPort } from './shadowed-port.ts';
 import { type HandshakeListener, subjectOf, TlsAcceptor } from './tls-acceptor.ts';
 import { TlsReader } from './tls-reader.ts';
@@ -117,7 +117,7 @@ export interface TransportServer {
   setTls?(options: TlsOptions): void;
 }
 
-export interface ConnectAddress {
+export interface ConnectAddress extends ResolveOptions {
   readonly host: string;
   readonly port: number;
   /** Trusted certificates and the client's own, if the peer uses TLS. */
@@ -406,7 +406,7 @@ class OutgoingSocket implements TransportSocket {
       listener.onClose(error);
     };
     this.#connector = new HostConnector(
-      { host, open, lookup: tls?.lookup },
+      { host, open, lookup: tls?.lookup, verifiesPeer: address.verifiesPeer },
       {
         onPhase: (phase) => listener.onPhase?.(phase),
         onConnect: (socket) => {
