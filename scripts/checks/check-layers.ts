@@ -73,7 +73,7 @@ const FORBIDDEN_MODULES: Readonly<Record<string, RegExp>> = {
 /** The console's pages run in a browser, so they may import only these files from the rest of the project. */
 const WEB_FOLDER = 'src/tools/console/web/';
 const SHARED_WITH_WEB =
-  /^src\/(tools\/console\/api\/(api-types|equivalent-commands|manual-pages|session-headers|picture\/picture-types|records\/(export-types|import-encodings))|tools\/inspect\/(checks\/(command-text|incidents|stuck-advice)|plans\/plan|record-text\/(json-escapes|workbooks)|search\/(field-names|filter-failures|search-line)|views\/reassignment-throughput)|common\/security\/user-permissions|common\/schemas\/exact-json|common\/base\/endpoint|common\/base\/text\/(config-value|parse-units|quantities|suggest))\.ts$/;
+  /^src\/(tools\/console\/api\/(api-types|equivalent-commands|manual-pages|session-headers|picture\/picture-types|records\/(export-types|import-encodings|live-limit))|tools\/inspect\/(checks\/(command-text|incidents|stuck-advice)|plans\/plan|record-text\/(json-escapes|workbooks)|search\/(field-names|filter-failures|search-line)|views\/reassignment-throughput)|common\/security\/user-permissions|common\/schemas\/exact-json|common\/base\/endpoint|common\/base\/text\/(config-value|parse-units|quantities|suggest))\.ts$/;
 const WEB_PACKAGES = /^(preact(\/hooks)?|@preact\/signals|uplot)$/;
 
 /**

@@ -8,11 +8,12 @@ import { InProcessNodes } from '../harness/sluice/in-process-nodes.ts';
 
 /** The console reports its progress with the first batch after a quarter of a second. */
 const MIN_SEARCH_MS = 300;
+const MORE = ', more may match';
 
 /** Waits for the end of a search with this many records, and returns their values. */
-async function shownValues(page: ConsolePage, count: number): Promise<string[]> {
-  await page.page.getByText(`${count} records`, { exact: true }).waitFor();
-  await page.button('Refresh').waitFor();
+async function shownValues(page: ConsolePage, count: number, suffix = ''): Promise<string[]> {
+  await page.page.getByText(`${count} records${suffix}`, { exact: true }).waitFor();
+  await page.button('Refresh').or(page.button('Continue')).waitFor();
   return page.page.locator('tbody td:first-child').allTextContents();
 }
 
@@ -48,7 +49,7 @@ export function testRecordStarts(context: Context): void {
     const filters = () => Promise.all(['From', 'Search records'].map((label) => page.field(label).inputValue()));
     await page.open(served, '/topics/orders/records?from=oldest&value=lamp');
     await page.page.getByRole('link', { name: 'Records' }).click();
-    await shownValues(page, 100);
+    await shownValues(page, 100, MORE);
     assert.deepEqual(await filters(), ['newest', '']);
     await page.page.goBack();
     await shownValues(page, 60);
@@ -69,8 +70,15 @@ export function testStoppedSearch(context: Context): void {
     // It takes several fetches to reach the last match.
     const values = needles.toSpliced(150, 0, ...Array(20).fill('x'.repeat(500_000)));
     await served.client.producer({ compression: 'none' }).sendAll(values.map((value) => ({ topic, value })));
+    held.hold('Fetch');
     await page.open(served, `/topics/${topic}/records?from=oldest&value=needle`);
-    await shownValues(page, 100);
+    await page.button('Stop').click();
+    await page.page.getByText('Nothing found before the search was stopped').waitFor();
+    await shownValues(page, 0, MORE);
+    held.release();
+    await page.button('Continue').click();
+    await shownValues(page, 100, MORE);
+    await page.page.getByText('100 of 171 searched').waitFor();
 
     held.hold('Fetch');
     await page.button('Show more').click();
@@ -78,15 +86,17 @@ export function testStoppedSearch(context: Context): void {
     await sleep(MIN_SEARCH_MS);
     await held.step();
     await page.row('needle 149').waitFor();
-    await page.page.getByText(/^5\d of 71 searched/).waitFor();
+    await page.page.getByText(/^15\d of 171 searched/).waitFor();
     await page.page.getByRole('progressbar', { name: 'Searched' }).waitFor();
     const closed = page.page.waitForEvent('requestfailed', (request) => request.url().includes('value=needle'));
     await Promise.all([closed, page.button('Stop').click()]);
-    assert.deepEqual(await shownValues(page, 150), needles.slice(0, 150));
+    assert.deepEqual(await shownValues(page, 150, MORE), needles.slice(0, 150));
 
     held.release();
-    await page.button('Show more').click();
-    await page.page.getByText('71 of 71 searched').waitFor();
+    const continued = page.page.waitForRequest(/value=needle/);
+    await page.button('Continue').click();
+    assert.match(new URL((await continued).url()).searchParams.get('from')!, /^oldest~0\.15\d\.171$/);
+    await page.page.getByText('171 of 171 searched').waitFor();
     assert.equal(await page.page.locator('.search-status [role=status]').textContent(), '151 records');
     assert.deepEqual(await shownValues(page, 151), needles);
   });

@@ -59,7 +59,7 @@ describe('the records page', { skip: skipReason }, () => {
 
   it('shows the value of a clicked record, and moves with the arrow keys', async () => {
     await page.open(served, '/topics/orders/records');
-    await shows('100 records');
+    await shows('100 records, more may match');
     await page.photograph('records-laptop');
     await page.row('"order":1297').click();
     await readValue('"order": 1297');
@@ -90,7 +90,7 @@ describe('the records page', { skip: skipReason }, () => {
     for (const field of ['value.item', 'value.order', 'headers.trace']) await page.field(field).check();
     await page.photograph('records-columns');
     await page.page.reload();
-    await shows('100 records');
+    await shows('100 records, more may match');
     assert.deepEqual((await cells('t-299')).slice(0, 4), ['clock', '1299', 't-299', 'customer-13']);
   });
 

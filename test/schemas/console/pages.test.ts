@@ -58,7 +58,7 @@ it('the console registers and updates a schema, and uses it to produce and searc
   await page.field('Search records').press('Enter');
   await text(/^1 record$/);
   await page.page.locator('.panel').waitFor();
-  assert.equal(page.view, '/topics/orders/records?filter=value.orderId+%3E+5000&from=newest&record=0%3A0');
+  assert.equal(page.view, '/topics/orders/records?filter=value.orderId+%3E+5000&record=0%3A0');
   await page.button('Options').click();
   await text("--filter 'value.orderId > 5000'");
   await page.row('9007199254740993').click();

@@ -321,6 +321,8 @@ export interface RecordsQuery {
   readonly partition?: string;
   /** `oldest`, `newest`, `offset:N`, `time:MS`, or `next` of an `end` event. Default `newest`. */
   readonly from?: string;
+  /** The topic that `from` belongs to. If the topic has another ID, the request fails with `UNKNOWN_TOPIC_ID`. */
+  readonly topicId?: string;
   /** Number of matching records after which the search ends. */
   readonly limit?: string;
   /** Text anywhere in the key, the value or the headers. */
@@ -355,15 +357,24 @@ export type RecordsEvent =
       /** The maximum number of offsets that the search will scan; null for a live view. */
       readonly totalRecords: number | null;
       readonly filterFailures?: FilterFailures | undefined;
-      /** The `from` that resumes a live view after the records so far. */
-      readonly resumeFrom?: string | undefined;
+      readonly checkpoint?: SearchCheckpoint | undefined;
     }
+  /** A live view skips records of this partition, and continues with newer ones. */
+  | { readonly type: 'gap'; readonly partition: number }
   | {
       readonly type: 'end';
       /** `from` of the next page; null if there are no more records. */
       readonly next: string | null;
     }
   | { readonly type: 'error'; readonly error: ErrorResponse['error'] };
+
+/** Where another request continues after the records so far. */
+export interface SearchCheckpoint {
+  readonly from: string;
+  readonly topicId: string;
+  /** The offsets that this request has searched before `from`. It may have read further. */
+  readonly scannedRecords: number;
+}
 
 export interface BrowsedRecord {
   readonly partition: number;

@@ -11,6 +11,7 @@ import { Fetcher } from '../../../../client/consumer/fetching/fetcher.ts';
 import { resolveFetchOptions } from '../../../../client/consumer/fetching/options.ts';
 import { readPosition } from '../../../../client/consumer/fetching/read-position.ts';
 import type { Clock } from '../../../../common/base/clock.ts';
+import { SluiceError } from '../../../../common/base/errors.ts';
 import { onAbort } from '../../../../common/base/scheduling/waiting.ts';
 import type { Offset } from '../../../../common/base/units.ts';
 import { memoryLimits } from '../../../../server/system/process/memory-limits.ts';
@@ -93,6 +94,8 @@ export class RangeReader implements AsyncDisposable {
     );
     const fetcher = new Fetcher(cluster, this.#fetchOptions(ranges.length, isolation), [...positions.values()]);
     const detach = onAbort(signal, () => fetcher.stop(aborted(signal)));
+    // The new topic may never reach the end of the ranges.
+    fetcher.onTopicRecreated = () => fetcher.stop(topicRecreated(topic));
     try {
       for (;;) {
         const next = await fetcher.next().catch(asDamagedBatch);
@@ -134,6 +137,12 @@ export class RangeReader implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#options.cluster.closeConnections(this.#connectionName);
   }
+}
+
+export function topicRecreated(topic: string): SluiceError {
+  return new SluiceError('UNKNOWN_TOPIC_ID', `topic ${topic} was deleted and recreated during the search`, {
+    remedy: 'Start the search again.',
+  });
 }
 
 function hasOffsets({ from, before }: OffsetRange): boolean {

@@ -4,9 +4,10 @@
  * - Paging reads a window of offsets from every partition and returns the records in timestamp order, either oldest
  *   first or newest first.
  * - A search with a filter, or without a limit, scans all partitions forward and returns matches as it finds them.
- * - A live view polls for new records twice a second. Without a filter, it starts with the newest page and reads only
- *   the latest records, however many were produced. With a filter, it returns only new records. Its progress
- *   events carry the position from which another request resumes it.
+ * - A live view polls for new records twice a second. Without a filter, it starts with the newest page, and reports a
+ *   gap if a poll finds more records than the page keeps. With a filter, it returns only new records.
+ *
+ * Progress events carry the position from which another request continues.
  */
 import { incompleteResult, readablePartitions } from '../../../../client/admin/availability.ts';
 import { PartitionError } from '../../../../client/base/errors.ts';
@@ -17,9 +18,11 @@ import type { Clock } from '../../../../common/base/clock.ts';
 import type { SluiceError } from '../../../../common/base/errors.ts';
 import { sleep } from '../../../../common/base/scheduling/waiting.ts';
 import type { Offset } from '../../../../common/base/units.ts';
+import type { Uuid } from '../../../../common/base/uuid.ts';
 import { memoryLimits } from '../../../../server/system/process/memory-limits.ts';
-import type { FilterFailures } from '../../../inspect/search/filter-failures.ts';
+import type { RecordsEvent, SearchCheckpoint } from '../api-types.ts';
 import { BatchMatcher, type MatchedBatch, type MatchOptions } from './batch-matcher.ts';
+import { MAX_LIVE_RECORDS } from './live-limit.ts';
 import { type Found, PartitionScan, takeInOrder } from './partition-scan.ts';
 import { type OffsetRange, RangeReader } from './range-reader.ts';
 import { Resumption } from './resumption.ts';
@@ -28,6 +31,7 @@ import { formatStart, MAX_PINNED_PARTITIONS, type SearchStart } from './search-s
 export interface RecordSearch<T> extends MatchOptions<T> {
   readonly cluster: Cluster;
   readonly topic: string;
+  readonly topicId: Uuid;
   readonly partitions: readonly number[];
   readonly start: SearchStart;
   /** Leaves out the records of aborted transactions. */
@@ -48,17 +52,9 @@ export interface RecordSearch<T> extends MatchOptions<T> {
 
 export type SearchEvent<T> =
   | { readonly type: 'records'; readonly records: readonly T[] }
-  | {
-      readonly type: 'progress';
-      readonly scannedRecords: number;
-      readonly scannedBytes: number;
-      readonly totalRecords: number | null;
-      readonly filterFailures?: FilterFailures | undefined;
-      readonly resumeFrom?: string | undefined;
-    }
   /** A corrupt batch or unavailable partitions, which the search skips. */
   | { readonly type: 'damage'; readonly error: SluiceError }
-  | { readonly type: 'end'; readonly next: string | null };
+  | Extract<RecordsEvent, { readonly type: 'progress' | 'gap' | 'end' }>;
 
 /** Larger results are returned in partition order instead of timestamp order. */
 export const MAX_SORTED_RECORDS = 10_000;
@@ -73,8 +69,8 @@ const LIVE_INTERVAL_MS = 500;
 const HEARTBEAT_INTERVAL_MS = 10_000;
 /** A new partition is read from its start, so finding it a little later misses nothing. */
 const POLLS_PER_METADATA = 6;
-/** The maximum number of records per partition that an unfiltered live view returns per poll. */
-const MAX_LIVE_RECORDS = 100;
+/** Even if a poll of an unfiltered live view finds too many records, it reads this many of each partition. */
+const MIN_LIVE_RECORDS = 100;
 
 /** Skips unavailable partitions. Throws if all partitions are unavailable or the topic cannot be read. */
 export async function* searchRecords<T>(wanted: RecordSearch<T>): AsyncGenerator<SearchEvent<T>, void, void> {
@@ -127,11 +123,13 @@ class SearchRun<T> {
   async *events(wantedPartitions: readonly number[]): AsyncGenerator<SearchEvent<T>, void, void> {
     const { start, limit, isLive } = this.#search;
     const isSorted = start.base.at === 'newest' || (this.#takesAll && limit <= MAX_SORTED_RECORDS);
-    const isResumed = isLive && start.base.at !== 'newest' && start.continued.size > 0;
+    const isResumed = isLive && start.base.at !== 'newest';
     if (!isLive || (this.#takesAll && !isResumed)) yield* isSorted ? this.#readPages() : this.#readForward();
     if (isLive) return yield* this.#follow(wantedPartitions, isResumed);
-    yield this.#progress();
-    yield { type: 'end', next: this.#nextPage() };
+    const checkpoint = this.#pageCheckpoint();
+    // The next page searches again what this one has read ahead.
+    yield this.#progress(checkpoint, checkpoint.scannedRecords);
+    yield { type: 'end', next: checkpoint.scannedRecords < this.#totalRecords ? checkpoint.from : null };
   }
 
   async *#readPages(): AsyncGenerator<SearchEvent<T>, void, void> {
@@ -192,40 +190,49 @@ class SearchRun<T> {
     for (const scan of this.#scans) scan.position = scan.end;
   }
 
-  /** Ends when a partition that was unavailable at the start is back, so that the caller resumes with that partition. */
+  /**
+   * Ends when a partition that was unavailable at the start is back, or the topic has been recreated. The caller's next
+   * request handles both.
+   */
   async *#follow(wantedPartitions: readonly number[], isResumed: boolean): AsyncGenerator<SearchEvent<T>, void, void> {
-    const { cluster, topic, clock, signal, isWholeTopic, start } = this.#search;
+    const { cluster, topic, topicId, clock, signal, isWholeTopic, start } = this.#search;
     const positions = new Map(this.#scans.map((scan) => [scan.partition, isResumed ? scan.position : scan.end]));
     const unavailable = wantedPartitions.filter((partition) => !positions.has(partition));
     const resumption = new Resumption(isResumed ? start : undefined, positions, unavailable, clock.wallMs());
-    yield this.#progress(resumption.formatStart(positions));
+    const checkpoint = () => ({
+      from: resumption.formatStart(positions),
+      topicId,
+      scannedRecords: this.#scannedRecords,
+    });
+    yield this.#progress(checkpoint());
     for (let polls = 1; ; polls++) {
       await sleep(clock, LIVE_INTERVAL_MS, { signals: [signal] });
-      if ((isWholeTopic || unavailable.length > 0) && polls % POLLS_PER_METADATA === 0) {
+      if (polls % POLLS_PER_METADATA === 0) {
         await cluster.retrying(signal, () => cluster.fetchMetadata([topic]));
-        const { partitions } = await cluster.topic(topic, { signal });
-        if (unavailable.some((partition) => (partitions[partition]?.leader ?? -1) >= 0)) return;
+        const { id, partitions } = await cluster.topic(topic, { signal });
+        if (id !== topicId || unavailable.some((partition) => (partitions[partition]?.leader ?? -1) >= 0)) return;
         for (const { partition, leader } of isWholeTopic ? partitions.slice(wantedPartitions.length) : [])
           if (leader >= 0 && !positions.has(partition)) positions.set(partition, 0);
       }
       const requests = [...positions.keys()].map((partition) => ({ topic, partition, at: 'latest' as const }));
-      const ranges: OffsetRange[] = [];
+      const arrived: OffsetRange[] = [];
       for (const { partition, offset: end } of await listOffsets(cluster, requests, { signal })) {
-        const next = positions.get(partition)!;
-        const from = this.#takesAll ? Math.max(next, end - MAX_LIVE_RECORDS) : next;
-        if (end > from) ranges.push({ partition, from, before: end });
-        this.#scannedRecords += Math.max(0, from - next);
+        const from = positions.get(partition)!;
+        if (end > from) arrived.push({ partition, from, before: end });
         positions.set(partition, end);
       }
+      const ranges = this.#takesAll ? newestOf(arrived) : arrived;
       if (ranges.length === 0) {
         if (clock.monotonicMs() >= this.#lastProgressMs + HEARTBEAT_INTERVAL_MS) yield this.#progress();
         continue;
       }
+      for (const [index, { partition, from }] of ranges.entries())
+        if (from > arrived[index]!.from) yield { type: 'gap', partition };
       for await (const each of this.#scan(ranges)) {
         if (each.type !== 'batch') yield each;
         else if (each.found.length > 0) yield { type: 'records', records: each.found.map(({ item }) => item) };
       }
-      yield this.#progress(resumption.formatStart(positions));
+      yield this.#progress(checkpoint());
     }
   }
 
@@ -256,7 +263,7 @@ class SearchRun<T> {
         yield { type: 'batch', partition, found, next };
         if (matchesLeft === 0) return;
       }
-      if (this.#isProgressDue()) yield this.#progress();
+      if (this.#isProgressDue()) yield this.#progress(this.#search.isLive ? undefined : this.#pageCheckpoint());
     }
     for (const [partition, end] of ends) advance(partition, end);
   }
@@ -285,30 +292,46 @@ class SearchRun<T> {
     return this.#search.clock.monotonicMs() >= this.#lastProgressMs + PROGRESS_INTERVAL_MS;
   }
 
-  #progress(resumeFrom?: string): SearchEvent<T> {
+  #progress(checkpoint?: SearchCheckpoint, scannedRecords = this.#scannedRecords): SearchEvent<T> {
     const { isLive } = this.#search;
     this.#lastProgressMs = this.#search.clock.monotonicMs();
     return {
       type: 'progress',
       // A backward scan rereads the matches that did not fit on a page, so cap the count.
-      scannedRecords: isLive ? this.#scannedRecords : Math.min(this.#scannedRecords, this.#totalRecords),
+      scannedRecords: isLive ? scannedRecords : Math.min(scannedRecords, this.#totalRecords),
       scannedBytes: this.#scannedBytes,
       totalRecords: isLive ? null : this.#totalRecords,
       filterFailures: this.#search.decoder?.failures,
-      resumeFrom,
+      checkpoint,
     };
   }
 
-  #nextPage(): string | null {
-    if (this.#scans.every(({ remaining, found }) => remaining === 0 && found.length === 0)) return null;
-    const { base, continued } = this.#search.start;
+  #pageCheckpoint(): SearchCheckpoint {
+    const {
+      start: { base, ...earlier },
+      topicId,
+    } = this.#search;
     const isPinned = this.#scans.length <= MAX_PINNED_PARTITIONS;
-    const next = new Map(continued);
+    // An end takes as much of the URL as a position.
+    const pinsEnds = base.at !== 'newest' && 2 * this.#scans.length <= MAX_PINNED_PARTITIONS;
+    const [continued, ends] = [new Map(earlier.continued), new Map(earlier.ends)];
+    let scannedRecords = this.#totalRecords;
     for (const { partition, nextPosition, start, end } of this.#scans) {
-      if (isPinned || nextPosition !== (base.at === 'newest' ? end : start)) next.set(partition, nextPosition);
+      if (isPinned || nextPosition !== (base.at === 'newest' ? end : start)) continued.set(partition, nextPosition);
+      if (pinsEnds) ends.set(partition, end);
+      scannedRecords -= base.at === 'newest' ? nextPosition - start : end - nextPosition;
     }
-    return formatStart({ base, continued: next });
+    return { from: formatStart({ base, continued, ends }), topicId, scannedRecords };
   }
+}
+
+/** Shortens the ranges in proportion if they have more records than the page keeps. */
+function newestOf(ranges: readonly OffsetRange[]): OffsetRange[] {
+  const total = ranges.reduce((sum, { from, before }) => sum + before - from, 0);
+  return ranges.map(({ partition, from, before }) => {
+    const kept = Math.max(MIN_LIVE_RECORDS, Math.ceil(((before - from) * MAX_LIVE_RECORDS) / total));
+    return { partition, from: Math.max(from, before - kept), before };
+  });
 }
 
 /** Looks up the current start and end offsets of each partition, and the offset where its scan begins. */
@@ -334,11 +357,11 @@ async function openScans<T>({
     base.at === 'time' ? find(base.time) : undefined,
   ]);
   return partitions.map((partition, index) => {
-    const range = {
-      partition,
-      start: starts[index]!.offset,
-      end: ends?.get(partition) ?? highWatermarks[index]!.offset,
-    };
+    const first = starts[index]!.offset;
+    const last = ends?.get(partition) ?? highWatermarks[index]!.offset;
+    // The log may have been trimmed or truncated since an earlier page.
+    const end = Math.min(last, Math.max(first, start.ends?.get(partition) ?? last));
+    const range = { partition, start: first, end };
     const known = continued.get(partition);
     if (base.at === 'newest') return new PartitionScan(range, 'backward', known ?? range.end);
     if (known !== undefined) return new PartitionScan(range, 'forward', known);

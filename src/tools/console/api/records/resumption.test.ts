@@ -15,6 +15,10 @@ test('an unavailable partition keeps its position, or else resumes at the time w
   assert.equal(new Resumption(parseStart('time:42~0.5'), at(5), [1], 99).formatStart(at(7)), 'time:42~0.7');
 });
 
+test('a new partition that has no leader yet is still read from its start', () => {
+  assert.equal(new Resumption(parseStart('oldest'), at(0), [1], 99).formatStart(at(7)), 'oldest~0.7');
+});
+
 test('the URL of a large topic is bounded, and prefers the partitions that have advanced', () => {
   const initial = at(...Array<number>(2000).fill(1));
   const text = new Resumption(undefined, initial, [], 99).formatStart(new Map(initial).set(1999, 8));

@@ -7,7 +7,8 @@ type Positions = ReadonlyMap<number, Offset>;
 export class Resumption {
   readonly #earlier: Positions;
   readonly #initial: Positions;
-  readonly #unavailable: readonly number[];
+  /** Whether a partition without a position has been added since the view began, so that all its records are new. */
+  readonly #areOthersNew: boolean;
   /** A partition without a position resumes at this time. */
   readonly #since: Timestamp;
 
@@ -15,15 +16,13 @@ export class Resumption {
   constructor(resumed: SearchStart | undefined, initial: Positions, unavailable: readonly number[], now: Timestamp) {
     this.#earlier = resumed?.continued ?? new Map();
     this.#initial = new Map(initial);
-    this.#unavailable = unavailable;
+    this.#areOthersNew = resumed?.base.at === 'oldest' || unavailable.every((each) => this.#earlier.has(each));
     this.#since = resumed?.base.at === 'time' ? resumed.base.time : now;
   }
 
   formatStart(positions: Positions): string {
     const all = [...new Map([...this.#earlier, ...positions])];
-    const hasAll = this.#unavailable.every((partition) => this.#earlier.has(partition));
-    // Any other partition has been added since, so all its records are new.
-    if (hasAll && all.length <= MAX_PINNED_PARTITIONS)
+    if (this.#areOthersNew && all.length <= MAX_PINNED_PARTITIONS)
       return formatStart({ base: { at: 'oldest' }, continued: new Map(all) });
     const hasAdvanced = ([partition, offset]: [number, Offset]): number =>
       Number(this.#earlier.has(partition) || offset !== this.#initial.get(partition));

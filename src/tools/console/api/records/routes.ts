@@ -22,6 +22,7 @@ import { type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
 import type { ExportedLines } from './export-outcomes.ts';
 import { importRoutes } from './import-routes.ts';
 import { produceRecords } from './produce-records.ts';
+import { topicRecreated } from './range-reader.ts';
 import { browsedRecord, decodedRecord, recordLine } from './record-data.ts';
 import { RecordFilter } from './record-filter.ts';
 import { MAX_SORTED_RECORDS, type RecordSearch, type SearchEvent, searchRecords } from './record-search.ts';
@@ -57,7 +58,12 @@ const EXPORT_TIER_TIMEOUT_MS = 60_000;
 let searches = 0;
 
 async function browseRecords(request: ApiRequest): Promise<Download> {
-  const { query } = request;
+  const { query, params, cluster, signal } = request;
+  const topic = params['name']!;
+  // Cached metadata may be that of a deleted topic with this name.
+  await cluster.retrying(signal, () => cluster.fetchMetadata([topic]));
+  const { id } = await cluster.topic(topic, { signal });
+  if ((query.get('topicId') ?? id) !== id) throw topicRecreated(topic);
   const isLive = query.get('live') === '1';
   const limit = numberParameter(query, 'limit', MAX_LIMIT) ?? DEFAULT_LIMIT;
   const maxBytes = limit === 1 ? MAX_SINGLE_BYTES : MAX_SHOWN_BYTES;
@@ -221,7 +227,7 @@ async function searchOf<T>(
   }
   const topic = params['name']!;
   const start = parseStart(from);
-  const { partitions: all } = await cluster.topic(topic, { signal });
+  const { id: topicId, partitions: all } = await cluster.topic(topic, { signal });
   const partitions = partitionsOf(query, all.length);
   const texts = {
     text: query.get('text'),
@@ -245,6 +251,7 @@ async function searchOf<T>(
   return {
     cluster,
     topic,
+    topicId,
     partitions,
     start,
     filter,

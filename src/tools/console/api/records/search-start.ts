@@ -11,6 +11,8 @@ export interface SearchStart {
   readonly base: SearchBase;
   /** Partitions that an earlier page has read, with the offset where this page continues. */
   readonly continued: ReadonlyMap<number, Offset>;
+  /** Where these partitions ended when the first page was read. A forward search does not go beyond that. */
+  readonly ends?: ReadonlyMap<number, Offset> | undefined;
 }
 
 /**
@@ -19,7 +21,7 @@ export interface SearchStart {
  */
 export const MAX_PINNED_PARTITIONS = 500;
 
-const FORMAT = /^(?:(oldest|newest)|(offset|time):(\d{1,15}))((?:~\d{1,9}\.\d{1,16})*)$/;
+const FORMAT = /^(?:(oldest|newest)|(offset|time):(\d{1,15}))((?:~\d{1,9}(?:\.\d{1,16}){1,2})*)$/;
 
 /** Parses `oldest`, `newest`, `offset:N`, `time:MS`, and the result of `formatStart`. Throws INVALID_ARGUMENT. */
 export function parseStart(text: string): SearchStart {
@@ -30,10 +32,14 @@ export function parseStart(text: string): SearchStart {
     });
   }
   const [, end, kind, number, pages = ''] = match;
-  const continued = pages.split('~').slice(1);
+  const continued = pages
+    .split('~')
+    .slice(1)
+    .map((each) => each.split('.').map(Number) as [partition: number, offset: Offset, end?: Offset]);
   return {
     base: baseOf(end, kind, Number(number)),
-    continued: new Map(continued.map((each) => each.split('.').map(Number) as [number, number])),
+    continued: new Map(continued.map(([partition, offset]) => [partition, offset])),
+    ends: new Map(continued.flatMap(([partition, , before]) => (before === undefined ? [] : [[partition, before]]))),
   };
 }
 
@@ -43,8 +49,10 @@ function baseOf(end: string | undefined, kind: string | undefined, number: numbe
 }
 
 /** The text needs no encoding in a URL, except for its colon. */
-export function formatStart({ base, continued }: SearchStart): string {
-  const pages = [...continued].map(([partition, offset]) => `~${partition}.${offset}`).join('');
+export function formatStart({ base, continued, ends }: SearchStart): string {
+  const pages = [...continued]
+    .map(([partition, offset]) => `~${partition}.${offset}${ends?.has(partition) ? `.${ends.get(partition)}` : ''}`)
+    .join('');
   if (base.at === 'offset') return `offset:${base.offset}${pages}`;
   return base.at === 'time' ? `time:${base.time}${pages}` : `${base.at}${pages}`;
 }

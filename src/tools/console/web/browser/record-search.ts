@@ -2,28 +2,34 @@ import { signal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
 import { addFailures, type FilterFailures } from '../../../inspect/search/filter-failures.ts';
 import type { BrowsedRecord, RecordsEvent } from '../../api/api-types.ts';
+import { MAX_LIVE_RECORDS } from '../../api/records/live-limit.ts';
+import { withArrived } from '../model/live-records.ts';
 import { buildUrl, type Query } from '../model/url.ts';
 import { ApiError, asApiError, open } from './api.ts';
 
 export interface SearchState {
   readonly status: 'running' | 'ended' | 'stopped';
   readonly records: readonly BrowsedRecord[];
+  /** These counts include the earlier pages. */
   readonly scannedRecords: number;
   readonly scannedBytes: number;
   /** Null for a live view. */
   readonly totalRecords: number | null;
-  /** Where the next page begins; null if there are no more records. */
-  readonly next: string | null;
+  /** Whether the last page has been read. */
+  readonly isComplete: boolean;
   readonly error: ApiError | undefined;
   /** Whether a running live view has lost its connection. */
   readonly isReconnecting: boolean;
+  /** Whether a live view has left out records, which all precede those of their partition in `records`. */
+  readonly hasGap: boolean;
+  /** Whether a live view has moved on to a new topic with the same name. */
+  readonly isRecreated: boolean;
   readonly filterFailures: FilterFailures | undefined;
   /** Pages overlap in what they search, so their failures cannot be added up. */
   readonly hasSeveralPages: boolean;
 }
 
 const RENDER_INTERVAL_MS = 100;
-const MAX_LIVE_RECORDS = 500;
 const RECONNECT_DELAY_MS = 2000;
 
 const BEGINNING: SearchState = {
@@ -32,20 +38,28 @@ const BEGINNING: SearchState = {
   scannedRecords: 0,
   scannedBytes: 0,
   totalRecords: null,
-  next: null,
+  isComplete: false,
   error: undefined,
   isReconnecting: false,
+  hasGap: false,
+  isRecreated: false,
   filterFailures: undefined,
   hasSeveralPages: false,
 };
 
-type Totals = Pick<SearchState, 'scannedRecords' | 'scannedBytes' | 'filterFailures'>;
-
-/** Newest first. Records of the same partition are ordered by offset. */
-function compareLive(a: BrowsedRecord, b: BrowsedRecord): number {
-  if (a.partition === b.partition) return Number(b.offset) - Number(a.offset);
-  return b.timestamp - a.timestamp;
+/** Where the next request continues, and what the search had done up to there. */
+interface Checkpoint extends Pick<SearchState, 'scannedRecords' | 'scannedBytes' | 'filterFailures'> {
+  readonly query: Query;
+  readonly recordCount: number;
 }
+
+const NO_PROGRESS: Checkpoint = {
+  query: {},
+  recordCount: 0,
+  scannedRecords: 0,
+  scannedBytes: 0,
+  filterFailures: undefined,
+};
 
 /** Runs a search while the component is mounted, and restarts it when the query or `run` changes. */
 export function useRecordSearch(topic: string, query: Query, { run = '', isNeeded = true } = {}): RecordSearch {
@@ -64,13 +78,10 @@ export class RecordSearch {
   readonly #topic: string;
   readonly #query: Query;
   #abort = new AbortController();
-  /** State updates buffered since the last render. */
-  #changes: Partial<SearchState> = {};
+  /** The state that the next render publishes, without the records in `#found`. */
+  #next = BEGINNING;
   #found: BrowsedRecord[] = [];
-  /** The number of records in fully loaded pages. */
-  #completeRecords = 0;
-  /** Where a live view resumes, and what it had searched up to there. */
-  #checkpoint: { readonly from: string; readonly totals: Totals } | undefined;
+  #checkpoint = NO_PROGRESS;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(topic: string, query: Query) {
@@ -82,21 +93,35 @@ export class RecordSearch {
     return this.#query['live'] === '1';
   }
 
-  /** Reads the first page, or continues after the last one. A live view resumes where it was, and keeps reconnecting. */
+  /** Whether a live view is past its first page. */
+  get #isFollowing(): boolean {
+    return this.isLive && this.#checkpoint !== NO_PROGRESS;
+  }
+
+  /** Reads the first page, or continues where the search has ended or was stopped. A live view keeps reconnecting. */
   async read(): Promise<void> {
     this.#abort.abort();
     this.#abort = new AbortController();
     const { signal } = this.#abort;
     this.#render();
-    const { next, records } = this.state.peek();
-    // A page that was stopped or failed is reloaded from its start.
-    const kept = this.isLive ? records : records.slice(0, this.#completeRecords);
-    this.#update({ records: kept, status: 'running', error: undefined, hasSeveralPages: next !== null });
+    const { records } = this.#next;
+    this.#update({
+      // The records after the checkpoint arrive again.
+      records: this.#isFollowing ? records : records.slice(0, this.#checkpoint.recordCount),
+      status: 'running',
+      error: undefined,
+      hasSeveralPages: !this.isLive && this.#checkpoint !== NO_PROGRESS,
+    });
     for (;;) {
-      await this.#request(this.#checkpoint?.from ?? next, signal);
+      await this.#request(signal);
       if (signal.aborted) return;
-      this.#render();
-      const isReconnecting = this.#checkpoint !== undefined && !isPermanent(this.state.peek().error);
+      const { error } = this.#next;
+      if (this.#isFollowing && error?.status === 404 && error.code === 'UNKNOWN_TOPIC_ID') {
+        this.#checkpoint = { ...NO_PROGRESS, query: { from: 'oldest' } };
+        this.#update({ ...BEGINNING, isRecreated: true });
+        continue;
+      }
+      const isReconnecting = this.#isFollowing && !isPermanent(error);
       this.#update({ isReconnecting, status: isReconnecting ? 'running' : 'ended' });
       if (!isReconnecting) return;
       await new Promise((resolve) => setTimeout(resolve, RECONNECT_DELAY_MS));
@@ -104,22 +129,22 @@ export class RecordSearch {
     }
   }
 
-  async #request(from: string | null, signal: AbortSignal): Promise<void> {
-    const query = from === null ? this.#query : { ...this.#query, from };
-    const earlier = this.#checkpoint?.totals ?? BEGINNING;
+  async #request(signal: AbortSignal): Promise<void> {
+    const earlier = this.#checkpoint;
+    const url = buildUrl(['api', 'topics', this.#topic, 'records'], { ...this.#query, ...earlier.query });
     try {
-      const response = await open(buildUrl(['api', 'topics', this.#topic, 'records'], query), { signal });
+      const response = await open(url, { signal });
       let isFirst = true;
       for await (const line of linesOf(response.body!)) {
         if (signal.aborted) return;
-        if (isFirst) this.#changes = { ...this.#changes, isReconnecting: false, error: undefined };
+        if (isFirst) this.#change({ isReconnecting: false, error: undefined });
         isFirst = false;
         this.#take(JSON.parse(line), earlier);
       }
     } catch (cause) {
       // A live view reports a broken connection by reconnecting.
-      const error = cause instanceof ApiError || this.#checkpoint === undefined ? asApiError(cause) : undefined;
-      if (!signal.aborted) this.#changes = { ...this.#changes, error };
+      const error = cause instanceof ApiError || !this.#isFollowing ? asApiError(cause) : undefined;
+      if (!signal.aborted) this.#change({ error });
     }
   }
 
@@ -128,57 +153,73 @@ export class RecordSearch {
     this.#update({ status: 'stopped', isReconnecting: false });
   }
 
-  #update(changes: Partial<SearchState>): void {
-    this.#changes = { ...this.#changes, ...changes };
-    this.#render();
-  }
-
-  /** `earlier` is what the previous requests of a live view have searched. */
-  #take(event: RecordsEvent, earlier: Totals): void {
-    if (event.type === 'record') this.#found.push(event.record);
-    else if (event.type === 'end') {
-      this.#changes = { ...this.#changes, next: event.next };
-      this.#completeRecords = this.state.peek().records.length + this.#found.length;
-    } else if (event.type === 'error') {
-      const { code, message, remedy } = event.error;
-      this.#changes = { ...this.#changes, error: new ApiError(200, code, message, remedy ?? undefined) };
+  /** `earlier` is the checkpoint at which the request began. */
+  #take(event: RecordsEvent, earlier: Checkpoint): void {
+    if (event.type === 'record') {
+      this.#found.push(event.record);
+      // The records of one poll are sorted together, at the progress event that follows them.
+      if (this.#isFollowing) return;
+    } else if (event.type === 'progress') this.#onProgress(event, earlier);
+    else if (event.type === 'end') this.#change({ isComplete: event.next === null });
+    else if (event.type === 'gap') {
+      const records = this.#next.records.filter(({ partition }) => partition !== event.partition);
+      this.#change({ records, hasGap: true });
+      return;
     } else {
-      const known = this.#changes.filterFailures ?? this.state.peek().filterFailures;
-      const failures = event.filterFailures && addFailures(earlier.filterFailures, event.filterFailures);
-      const totals = {
-        scannedRecords: earlier.scannedRecords + event.scannedRecords,
-        scannedBytes: earlier.scannedBytes + event.scannedBytes,
-        filterFailures: (failures?.records ?? 0) > (known?.records ?? 0) ? failures : known,
-      };
-      if (event.resumeFrom !== undefined) this.#checkpoint = { from: event.resumeFrom, totals };
-      this.#changes = { ...this.#changes, ...totals, totalRecords: event.totalRecords };
+      const { code, message, remedy } = event.error;
+      this.#change({ error: new ApiError(200, code, message, remedy ?? undefined) });
     }
     this.#timer ??= setTimeout(() => this.#render(), RENDER_INTERVAL_MS);
+  }
+
+  #onProgress(event: Extract<RecordsEvent, { type: 'progress' }>, earlier: Checkpoint): void {
+    this.#addFound();
+    const known = this.#next.filterFailures;
+    const failures =
+      event.filterFailures && addFailures(this.isLive ? earlier.filterFailures : undefined, event.filterFailures);
+    const totals = {
+      scannedRecords: earlier.scannedRecords + event.scannedRecords,
+      scannedBytes: earlier.scannedBytes + event.scannedBytes,
+      filterFailures: (failures?.records ?? 0) > (known?.records ?? 0) ? failures : known,
+    };
+    const totalRecords = event.totalRecords === null ? null : earlier.scannedRecords + event.totalRecords;
+    this.#change({ ...totals, totalRecords });
+    if (event.checkpoint === undefined) return;
+    const { scannedRecords, ...query } = event.checkpoint;
+    const recordCount = this.#next.records.length;
+    this.#checkpoint = { ...totals, query, recordCount, scannedRecords: earlier.scannedRecords + scannedRecords };
+  }
+
+  #addFound(): void {
+    const found = this.#found.splice(0);
+    if (found.length === 0) return;
+    const { records, hasGap } = this.#next;
+    if (this.#isFollowing) {
+      const all = withArrived(records, found);
+      this.#change({ records: all.slice(0, MAX_LIVE_RECORDS), hasGap: hasGap || all.length > MAX_LIVE_RECORDS });
+    } else this.#change({ records: [...records, ...found] });
+  }
+
+  #change(changes: Partial<SearchState>): void {
+    this.#next = { ...this.#next, ...changes };
+  }
+
+  #update(changes: Partial<SearchState>): void {
+    this.#change(changes);
+    this.#render();
   }
 
   #render(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    const state = this.state.peek();
-    let records = this.#changes.records ?? state.records;
-    if (this.#found.length > 0) {
-      records = [...records, ...this.#found];
-      if (this.isLive) records = withoutDuplicates(records).sort(compareLive).slice(0, MAX_LIVE_RECORDS);
-    }
-    this.state.value = { ...state, ...this.#changes, records };
-    this.#changes = {};
-    this.#found = [];
+    this.#addFound();
+    this.state.value = this.#next;
   }
 }
 
-/** A live view that resumes gets the records since its last checkpoint again. */
-function withoutDuplicates(records: readonly BrowsedRecord[]): BrowsedRecord[] {
-  return [...new Map(records.map((record) => [`${record.partition}:${record.offset}`, record])).values()];
-}
-
-/** Whether the same request would fail again. */
+/** Whether the same request would fail again. A deleted topic may be recreated. */
 function isPermanent(error: ApiError | undefined): boolean {
-  if (error === undefined || error.code === 'THROTTLING_QUOTA_EXCEEDED') return false;
+  if (error === undefined || /^(THROTTLING_QUOTA_EXCEEDED|UNKNOWN_TOPIC_OR_PARTITION)$/.test(error.code)) return false;
   return (error.status >= 400 && error.status < 500) || /^INVALID_ARGUMENT$|AUTHORIZATION_FAILED$/.test(error.code);
 }
 

@@ -2,14 +2,17 @@ import { useEffect, useState } from 'preact/hooks';
 import { describeFailures } from '../../../../inspect/search/filter-failures.ts';
 import { formatSearchLine } from '../../../../inspect/search/search-line.ts';
 import type { PartitionDetails } from '../../../api/api-types.ts';
+import { MAX_LIVE_RECORDS } from '../../../api/records/live-limit.ts';
 import { location, setQuery } from '../../browser/location.ts';
 import { type RecordSearch, useRecordSearch } from '../../browser/record-search.ts';
 import { changes } from '../../browser/resource.ts';
 import { Button } from '../../components/controls.tsx';
 import { Empty, ErrorMessage, Message, Progress } from '../../components/messages.tsx';
+import { Link } from '../../components/text.tsx';
 import { formatBytes, formatCount, plural } from '../../model/format.ts';
+import { startBefore } from '../../model/live-records.ts';
 import { outsideLogNotes } from '../../model/log-bounds.ts';
-import type { Query } from '../../model/url.ts';
+import { buildUrl, type Query } from '../../model/url.ts';
 import { visibleLine } from '../../model/visible-text.ts';
 import { DeadLetterNote } from './dead-letter-note.tsx';
 import { RecordDetail } from './detail.tsx';
@@ -29,6 +32,7 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
   const [runs, setRuns] = useState(0);
   const repeat = (): void => setRuns(runs + 1);
   const [typed, setTyped] = useState('');
+  const [isDraft, setDraft] = useState(false);
   const onSearch = (line: string): void => {
     setTyped(line);
     repeat();
@@ -45,12 +49,13 @@ export function RecordBrowser({ topic, partitions }: RecordsProps) {
   const findsNothing = records.length === 0 && error === undefined && (scannedRecords > 0 || search.isLive);
   return (
     <div class="records">
-      <SearchForm query={query} partitions={partitions.length} onSearch={onSearch} />
+      <SearchForm query={query} partitions={partitions.length} onSearch={onSearch} onDraft={setDraft} />
       <div class="toolbar search-status">
-        <Status search={search} onRepeat={retry} />
+        <Status search={search} isDraft={isDraft} onRepeat={repeat} />
         <ViewOptions topic={topic} query={query} records={records} />
       </div>
       <StartNotes query={searchQuery} partitions={partitions} />
+      <LiveNotes search={search} />
       <DeadLetterNote topic={topic} records={records} />
       {error !== undefined && <ErrorMessage error={error} onRetry={retry} />}
       {filterFailures !== undefined && (
@@ -90,16 +95,41 @@ function StartNotes({ query, partitions }: { query: Query; partitions: readonly 
   );
 }
 
-function Found({ search, query }: { search: RecordSearch; query: Query }) {
-  const { records, status, next, error } = search.state.value;
-  if (records.length === 0) {
-    if (status === 'running' || error !== undefined) return null;
-    return <Empty title={status === 'stopped' ? 'Nothing found before the search was stopped' : 'No records found'} />;
-  }
+function LiveNotes({ search }: { search: RecordSearch }) {
+  const { records, hasGap, isRecreated } = search.state.value;
+  const { path, query } = location.value;
+  const older = buildUrl(path, { ...query, live: undefined, record: undefined, from: startBefore(records) });
   return (
     <>
-      <RecordTable records={records} query={query} />
-      {status !== 'running' && next !== null && (
+      {isRecreated && (
+        <Message tone="warning">
+          <p>The topic was deleted and recreated. The live view continues at the start of the new topic.</p>
+        </Message>
+      )}
+      {hasGap && (
+        <Message tone="quiet">
+          <p>
+            Some records are not shown, because the live view keeps only the newest {formatCount(MAX_LIVE_RECORDS)}.{' '}
+            <Link href={older}>Show the older records</Link>
+          </p>
+        </Message>
+      )}
+    </>
+  );
+}
+
+function Found({ search, query }: { search: RecordSearch; query: Query }) {
+  const { records, status, isComplete, error } = search.state.value;
+  const isEmpty = records.length === 0;
+  if (isEmpty && (status === 'running' || error !== undefined)) return null;
+  return (
+    <>
+      {isEmpty ? (
+        <Empty title={status === 'stopped' ? 'Nothing found before the search was stopped' : 'No records found'} />
+      ) : (
+        <RecordTable records={records} query={query} />
+      )}
+      {status !== 'running' && !isEmpty && !isComplete && !search.isLive && (
         <div class="after-table">
           <Button onClick={() => void search.read()}>Show more</Button>
         </div>
@@ -108,22 +138,31 @@ function Found({ search, query }: { search: RecordSearch; query: Query }) {
   );
 }
 
-/** Shows the search progress and the stop button. */
-function Status({ search, onRepeat }: { search: RecordSearch; onRepeat: () => void }) {
-  const { status, records, scannedRecords, scannedBytes, totalRecords, isReconnecting } = search.state.value;
+/** Shows the search progress, and the buttons that stop, continue and repeat the search. */
+function Status({ search, isDraft, onRepeat }: { search: RecordSearch; isDraft: boolean; onRepeat: () => void }) {
+  const { status, records, scannedRecords, scannedBytes, totalRecords, isComplete, isReconnecting, error } =
+    search.state.value;
   const isRunning = status === 'running';
+  const canContinue = search.isLive ? !isRunning : status === 'stopped' && !isComplete;
+  // An error may have left out a partition or a batch.
+  const isPartial = error === undefined ? !isComplete : records.length > 0;
+  const count = `${plural(records.length, 'record')}${isPartial && !isRunning && !search.isLive ? ', more may match' : ''}`;
   const liveStatus = isReconnecting
     ? 'Reconnecting. Records that arrive in the meantime will be searched too.'
-    : 'Live: new records appear at the top. On a busy topic, only the newest are shown.';
+    : 'Live: new records appear at the top.';
   const searched = `${formatCount(scannedRecords)}${totalRecords === null ? '' : ` of ${formatCount(totalRecords)}`} searched`;
   return (
     <>
-      <span role="status">{search.isLive && isRunning ? liveStatus : plural(records.length, 'record')}</span>
+      <span role="status">{search.isLive && isRunning ? liveStatus : count}</span>
       <span class="quiet">
-        {searched}, {formatBytes(scannedBytes)}
+        {isDraft ? 'Click Search to apply your changes.' : `${searched}, ${formatBytes(scannedBytes)}`}
       </span>
-      <button type="button" class="text-button" onClick={isRunning ? () => search.stop() : onRepeat}>
-        {isRunning ? 'Stop' : search.isLive ? 'Continue' : 'Refresh'}
+      <button
+        type="button"
+        class="text-button"
+        onClick={isRunning ? () => search.stop() : canContinue ? () => void search.read() : onRepeat}
+      >
+        {isRunning ? 'Stop' : canContinue ? 'Continue' : 'Refresh'}
       </button>
       {isRunning && totalRecords !== null && (
         <Progress label="Searched" value={scannedRecords / Math.max(1, totalRecords)} />

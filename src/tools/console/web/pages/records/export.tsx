@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { describeSearch } from '../../../../inspect/search/search-line.ts';
 import { SHOWN_USER } from '../../../api/session-headers.ts';
 import { fullPath } from '../../browser/base-path.ts';
 import { followExport, newExportId } from '../../browser/exports.ts';
@@ -6,18 +7,25 @@ import { location } from '../../browser/location.ts';
 import { session } from '../../browser/session.ts';
 import { Button, Check, Segments } from '../../components/controls.tsx';
 import { Dialog } from '../../components/dialog.tsx';
-import { buildUrl } from '../../model/url.ts';
+import { formatZonedTime } from '../../model/format.ts';
+import { buildUrl, type Query } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
-import { recordsQuery } from './query.ts';
+import { recordsQuery, startOf } from './query.ts';
 import { chosenColumns } from './record-table.tsx';
 
 /** The export is streamed straight to a download, so it can be of any size. */
 export function ExportDialog({ topic, onClose }: { topic: string; onClose: () => void }) {
-  const { live: _, aborted: __, keyDecoder, valueDecoder, ...filters } = recordsQuery(location.value.query);
-  const hasFilters = Object.keys(filters).length > 0;
+  // Other tabs use the same parameters for other things.
+  const showsRecords = location.value.path[2] === 'records';
+  const query = showsRecords ? location.value.query : {};
+  const { live: _, aborted: __, keyDecoder, valueDecoder, from = '', ...others } = recordsQuery(query);
+  // An export reads forward to the end, whichever way the page is ordered.
+  const filters = from.startsWith('newest') ? others : { ...others, from };
+  const selection = describeSelection(filters);
+  const hasFilters = selection !== '';
   const [format, setFormat] = useState<'jsonl' | 'csv'>('jsonl');
   const [id] = useState(newExportId);
-  const columns = chosenColumns(location.value.query);
+  const columns = chosenColumns(query);
   const [hasColumns, setColumns] = useState(false);
   const isReport = format === 'csv' && hasColumns;
   const [isFiltered, setFiltered] = useState(hasFilters);
@@ -43,6 +51,11 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
     <Dialog label="Export records" onClose={onClose}>
       <div class="content">
         <h2>Export records of {visibleText(topic)}</h2>
+        <p role="status">
+          {visibleText(`The file will contain all records${isFiltered ? selection : ' of the topic'}`)}
+          {showsRecords ? ', not only those on the page.' : '.'}
+          {!hasAborted && ' Records of open and aborted transactions are left out.'}
+        </p>
         <Segments
           label="Format"
           value={format}
@@ -78,4 +91,20 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
       </div>
     </Dialog>
   );
+}
+
+/** Continues "all records". Empty if the filters select all of them. */
+function describeSelection(filters: Query): string {
+  const { partition = '', from } = filters;
+  const { start, position } = startOf(from);
+  const conditions = describeSearch(filters, filters['case'] === 'ignore');
+  return [
+    partition !== '' && ` of partition${partition.includes(',') ? 's' : ''} ${partition}`,
+    start === 'offset' && ` from offset ${position}`,
+    start === 'time' && ` from ${formatZonedTime(Number(position))}`,
+    start === 'cursor' && ' from the offsets in the URL',
+    conditions.length > 0 && ` in which ${conditions.join(', and ')}`,
+  ]
+    .filter((part) => part !== false)
+    .join('');
 }

@@ -29,17 +29,20 @@ export function decodersOf({ keyDecoder = '', valueDecoder = '' }: Query): Query
   return { keyDecoder, valueDecoder };
 }
 
-export type Start = 'newest' | 'oldest' | 'time' | 'offset';
+/** `cursor` has an offset for each partition, as in the link below a live view. Its position is the whole parameter. */
+export type Start = 'newest' | 'oldest' | 'time' | 'offset' | 'cursor';
 
-export function startOf(from: string | undefined): { start: Start; position: string } {
-  const [, start, position = ''] = /^(newest|oldest|time|offset)(?::(\d+))?$/.exec(from ?? '') ?? [];
+export function startOf(from = ''): { start: Start; position: string } {
+  if (from.includes('~')) return { start: 'cursor', position: from };
+  const [, start, position = ''] = /^(newest|oldest|time|offset)(?::(\d+))?$/.exec(from) ?? [];
   return { start: (start as Start | undefined) ?? 'newest', position };
 }
 
 /** Returns undefined if the position is missing. */
 export function formatStart(start: Start, position: string): string | undefined {
   if (start === 'newest' || start === 'oldest') return start;
-  return position === '' ? undefined : `${start}:${position}`;
+  if (position === '') return undefined;
+  return start === 'cursor' ? position : `${start}:${position}`;
 }
 
 /** Formats a timestamp as local time for a datetime-local input. */
