@@ -30,6 +30,7 @@ import { reassignmentRoutes } from './api/views/reassignments.ts';
 import { securityRoutes } from './api/views/security.ts';
 import { topicRoutes } from './api/views/topics.ts';
 import { transactionRoutes } from './api/views/transactions.ts';
+import { visibilityRoutes } from './api/views/visibility.ts';
 import type { History } from './history/history.ts';
 import { historyRoutes } from './history/routes.ts';
 import { Pages } from './pages.ts';
@@ -69,6 +70,7 @@ export const ROUTES: readonly Route[] = [
   ...mirrorRoutes,
   ...transactionRoutes,
   ...securityRoutes,
+  ...visibilityRoutes,
   ...clusterClientRoutes,
 ];
 

@@ -38,6 +38,7 @@ const ACL = {
 export const CONSOLE_ROWS: readonly ConsoleRow[] = [
   // The cluster
   row('GET /api/overview', { filters: ['describe topic *'], reveals: /"topics":[1-9]/ }),
+  row('GET /api/visibility', { filters: ['describe cluster', 'describe topic *'], reveals: /"topics"/ }),
   row('GET /api/brokers', { filters: ['describe topic *'], reveals: /"leaders":[1-9]/ }),
   row('GET /api/brokers/:id=1', { filters: ['describe cluster'], reveals: /sluice-permissions/ }),
   row('GET /api/brokers/:id=1/drain', { filters: ['describe topic *'], reveals: /replication factor/ }),

@@ -93,6 +93,16 @@ export interface LoginRequest {
 
 // DELETE /api/session logs the user out and returns the resulting `Session`.
 
+/** `GET /api/visibility`. Brokers silently leave out what the user may not describe. */
+export interface Visibility {
+  /** The kinds of resources of which the user is known to see all. */
+  readonly seesAll: readonly ResourceKind[];
+  /** Sizes, disks and controllers require this permission. */
+  readonly mayDescribeCluster: boolean;
+}
+
+export type ResourceKind = 'topics' | 'groups' | 'transactions';
+
 // GET /api/overview
 
 export interface Overview {
@@ -200,7 +210,9 @@ export interface TopicDetails extends TopicSummary {
   readonly id: string;
   readonly partitionList: readonly PartitionDetails[];
   readonly consumers: readonly TopicConsumer[];
-  /** Null if the user may not describe the configs of the topic. */
+  /** Set if the user may not describe the configs of the topic. */
+  readonly areConfigsHidden?: true;
+  /** Null if the configs of the topic cannot be read. */
   readonly retention: Retention | null;
   /** Absent if the topic is not tiered, or the user may not describe the cluster. */
   readonly tier?: TopicTier;

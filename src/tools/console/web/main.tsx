@@ -7,6 +7,7 @@ import { Empty, ErrorMessage, Loading } from './components/messages.tsx';
 import { Page } from './components/page.tsx';
 import { Shell } from './components/shell.tsx';
 import { Link } from './components/text.tsx';
+import { VisibilityProvider } from './components/visibility.tsx';
 import { matchPath } from './model/url.ts';
 import { LoginPage } from './pages/login.tsx';
 import { routes } from './routes.tsx';
@@ -23,9 +24,11 @@ function Console() {
   if (session.value.login === 'required') return <LoginPage session={session.value} />;
   // The key discards one user's dialogs and records when another tab logs in as someone else.
   return (
-    <Shell key={session.value.user} session={session.value} routes={routes}>
-      <CurrentPage />
-    </Shell>
+    <VisibilityProvider key={session.value.user}>
+      <Shell session={session.value} routes={routes}>
+        <CurrentPage />
+      </Shell>
+    </VisibilityProvider>
   );
 }
 

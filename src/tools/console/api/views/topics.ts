@@ -135,7 +135,7 @@ function difference(end: number | undefined, start: number | undefined): number 
 /** Reads the topic's current state, and uses the snapshot only for rates and groups. */
 async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest): Promise<TopicDetails> {
   const info = await readTopic({ params, cluster });
-  const [starts, ends, newest, directories, snapshot, configs, tier, silent] = await Promise.all([
+  const [starts, ends, newest, directories, snapshot, allowedConfigs, tier, silent] = await Promise.all([
     allOffsets(cluster, [info], 'earliest'),
     allOffsets(cluster, [info], 'latest'),
     allOffsets(cluster, [info], 'newest'),
@@ -145,6 +145,7 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
     readTier(admin, info),
     silentReplicas(cluster, info.partitions),
   ]);
+  const configs: Configs = allowedConfigs ?? new Map();
   const bytes = info.partitions.map(({ partition, leader }) => {
     const replicas = directories.filter(({ broker }) => broker === leader).flatMap((each) => each.replicas);
     return replicas.find((each) => each.topic === info.name && each.partition === partition && !each.future)?.bytes;
@@ -175,6 +176,7 @@ async function describeTopic({ params, cluster, admin, snapshots }: ApiRequest):
     partitionList: partitionsOf(state),
     consumers: consumers ?? [],
     retention: retentionOf(configs),
+    ...(allowedConfigs === undefined && { areConfigsHidden: true }),
     ...(findings.all.length > 0 && { problems: problemsOf(findings) }),
     ...(tier && { tier }),
     ...(configs.get('sluice.queue.enable') === 'true' && { queue: { groups: shareGroups } }),
@@ -192,10 +194,11 @@ type Configs = ReadonlyMap<string, string | null>;
 
 const RETENTION_CONFIGS = ['cleanup.policy', 'retention.ms', 'retention.bytes'];
 
-/** Empty if the user may not describe them. */
-async function readConfigs(admin: Admin, name: string): Promise<Configs> {
+/** Undefined if the user may not describe them, and empty after any other error. */
+async function readConfigs(admin: Admin, name: string): Promise<Configs | undefined> {
   const options = [...RETENTION_CONFIGS, 'sluice.queue.enable', MIRROR_CONFIG];
   const [described] = await admin.describeConfigs([{ type: 'topic', name, options }]).catch(recoverWith([]));
+  if (described?.ok === false && described.error.code === 'TOPIC_AUTHORIZATION_FAILED') return undefined;
   return new Map(described?.ok === true ? described.entries.map((each) => [each.name, each.value]) : []);
 }
 

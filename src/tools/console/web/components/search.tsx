@@ -8,6 +8,7 @@ import { buildUrl } from '../model/url.ts';
 import { Dialog } from './dialog.tsx';
 import { Icon } from './icon.tsx';
 import { Link, Name } from './text.tsx';
+import { useSeesAll } from './visibility.tsx';
 
 interface Hit {
   readonly kind: 'Topic' | 'Group';
@@ -34,6 +35,7 @@ export function SearchDialog({ onClose }: { onClose: () => void }) {
   const groups = useResource<GroupSummary[]>('/api/groups', Number.POSITIVE_INFINITY).data;
   const [text, setText] = useState('');
   const [chosen, setChosen] = useState(0);
+  const seesAll = useSeesAll('topics', 'groups');
   const found = findHits(topics ?? [], groups ?? [], text);
   const hits = found.slice(0, MAX_HITS);
   useEffect(() => {
@@ -78,15 +80,15 @@ export function SearchDialog({ onClose }: { onClose: () => void }) {
         </div>
         <Hits hits={hits} chosen={chosen} onClose={onClose} />
         <p class="quiet small" role="status">
-          {topics === undefined && groups === undefined ? 'Loading' : summary(found.length)}
+          {topics === undefined && groups === undefined ? 'Loading' : summary(found.length, seesAll)}
         </p>
       </div>
     </Dialog>
   );
 }
 
-function summary(count: number): string {
-  if (count === 0) return 'No matching topics or groups.';
+function summary(count: number, seesAll: boolean): string {
+  if (count === 0) return `No matching topics or groups${seesAll ? '' : ' are visible to you'}.`;
   return count > MAX_HITS ? `The first ${MAX_HITS} of ${plural(count, 'name')}` : plural(count, 'name');
 }
 

@@ -7,6 +7,9 @@ import {
 } from '../../../../common/security/user-permissions.ts';
 import { plural } from './format.ts';
 
+/** The ACLs of this principal apply to every user. */
+export const ALL_USERS = 'User:*';
+
 const VERBS: Readonly<Record<UserPermission, string>> = {
   produceTo: 'produce to',
   consumeFrom: 'consume from',

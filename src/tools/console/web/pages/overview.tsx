@@ -7,6 +7,12 @@ import { Metrics, Page, Section } from '../components/page.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Badge, Link, Name, type Tone } from '../components/text.tsx';
 import {
+  Coverage,
+  NEEDS_CLUSTER_PERMISSION,
+  useLacksClusterPermission,
+  useSeesAll,
+} from '../components/visibility.tsx';
+import {
   formatByteRate,
   formatBytes,
   formatCount,
@@ -31,6 +37,7 @@ export function OverviewPage() {
   const quorum = useResource<Quorum>('/api/quorum');
   return (
     <Page title="Overview">
+      <Coverage of={['topics', 'groups']} />
       <Loaded resource={overview}>
         {(cluster) => (
           <>
@@ -65,6 +72,10 @@ function formatShortRate(value: number | null): string {
 
 function ClusterMetrics({ cluster }: { cluster: Overview }) {
   const { unavailablePartitions: offline, underReplicatedPartitions: behind } = cluster;
+  const seesAllTopics = useSeesAll('topics');
+  const seesAllLag = useSeesAll('topics', 'groups');
+  const lacksPermission = useLacksClusterPermission();
+  const allClear = (text: string): string => (seesAllTopics ? text : 'Among the partitions visible to you');
   return (
     <Metrics
       metrics={[
@@ -75,24 +86,31 @@ function ClusterMetrics({ cluster }: { cluster: Overview }) {
         },
         {
           label: 'Lag',
-          value: formatCount(cluster.lag),
+          value: formatCount(cluster.groups === 0 && !seesAllLag ? null : cluster.lag),
           note:
             cluster.lag === null && offline > 0 ? (
               'Unknown during the outage'
             ) : cluster.groups === null ? undefined : (
-              <Link href="/groups?sort=-lag">{plural(cluster.groups, 'group')}</Link>
+              <Link href="/groups?sort=-lag">
+                {plural(cluster.groups, 'group')}
+                {!seesAllLag && ' visible to you'}
+              </Link>
             ),
         },
         {
           label: 'Topics',
           value: formatCount(cluster.topics),
-          note: `${plural(cluster.partitions, 'partition')}, including internal ones`,
+          note: `${plural(cluster.partitions, 'partition')}${seesAllTopics ? ', including internal ones' : ' visible to you'}`,
         },
-        { label: 'Size on disk', value: formatBytes(cluster.bytes), note: plural(cluster.brokers.length, 'broker') },
+        {
+          label: 'Size on disk',
+          value: formatBytes(cluster.bytes),
+          note: lacksPermission ? NEEDS_CLUSTER_PERMISSION : plural(cluster.brokers.length, 'broker'),
+        },
         {
           label: 'Unavailable',
           value: formatCount(offline),
-          note: offline === 0 ? 'Every partition has a leader' : 'Partitions without a working leader',
+          note: offline === 0 ? allClear('Every partition has a leader') : 'Partitions without a working leader',
           tone: offline === 0 ? undefined : 'bad',
         },
         {
@@ -103,7 +121,7 @@ function ClusterMetrics({ cluster }: { cluster: Overview }) {
               ? 'Under-replicated partitions'
               : offline > 0
                 ? 'Among the available partitions'
-                : 'All replicas are in sync',
+                : allClear('All replicas are in sync'),
           tone: behind === 0 ? undefined : 'warning',
         },
       ]}
@@ -112,9 +130,11 @@ function ClusterMetrics({ cluster }: { cluster: Overview }) {
 }
 
 function Controllers({ quorum: { problem, voters } }: { quorum: Quorum }) {
-  if (problem === null && voters.length === 0) return null;
+  const lacksPermission = useLacksClusterPermission();
+  if (problem === null && voters.length === 0 && !lacksPermission) return null;
   return (
     <Section title="Controllers">
+      {lacksPermission && <p class="quiet">{NEEDS_CLUSTER_PERMISSION}.</p>}
       {problem !== null && <Message tone="bad">Metadata updates are blocked: {visibleText(problem)}.</Message>}
       {voters.length > 0 && (
         <Table label="Controllers" rows={voters} columns={VOTER_COLUMNS} rowKey={({ id }) => String(id)} />

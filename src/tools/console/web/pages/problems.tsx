@@ -10,6 +10,7 @@ import { CopyBox } from '../components/dialog.tsx';
 import { Loaded, Message } from '../components/messages.tsx';
 import { Section } from '../components/page.tsx';
 import { Link, Remedy, type Tone } from '../components/text.tsx';
+import { useSeesAll } from '../components/visibility.tsx';
 import { groupByKind, type Kind, sharedAdvice } from '../model/finding-kinds.ts';
 import { plural } from '../model/format.ts';
 import { recordUrl } from '../model/url.ts';
@@ -39,6 +40,7 @@ export function Problems({ problems, overview, quorum }: ProblemsProps) {
   const { unavailablePartitions = 0, underReplicatedPartitions = 0 } = overview.data ?? {};
   const hasTrouble = unavailablePartitions + underReplicatedPartitions > 0 || hasQuorumTrouble;
   const isClear = isCurrent && !hasTrouble && overview.error === undefined && problems.error === undefined;
+  const seesAll = useSeesAll('topics', 'groups');
   const age = <CheckAge readAt={problems.readAt} />;
   return (
     <Loaded resource={{ ...problems, readAt: undefined }}>
@@ -53,7 +55,7 @@ export function Problems({ problems, overview, quorum }: ProblemsProps) {
         if (isClear)
           return (
             <Message tone="good" action={age}>
-              No problems found.
+              No problems found{!seesAll && ' in what you have permission to see'}.
             </Message>
           );
         return <Message tone="quiet">Checking the cluster.</Message>;

@@ -20,9 +20,10 @@ import { hasFeature } from '../../components/feature.tsx';
 import { ErrorMessage, Loading } from '../../components/messages.tsx';
 import { PlanView } from '../../components/plan.tsx';
 import { Name } from '../../components/text.tsx';
+import { useSeesAll } from '../../components/visibility.tsx';
 import { ruleText } from '../../model/acl-fields.ts';
 import { plural } from '../../model/format.ts';
-import { fieldFault, namesIn } from '../../model/permission-fields.ts';
+import { ALL_USERS, fieldFault, namesIn } from '../../model/permission-fields.ts';
 import { useQueueNames } from './queue-names.ts';
 
 const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'];
@@ -208,6 +209,7 @@ function usePermissionsForm(name: string) {
     isLoaded: acls.current !== undefined,
     error,
     others,
+    shared: acls.current?.filter(({ principal }) => principal === ALL_USERS) ?? [],
     permissions: after as UserPermissions,
     textOf,
     edit: (permission: UserPermission, text: string) => setEdits({ ...edits, [permission]: text }),
@@ -221,6 +223,7 @@ function usePermissionsForm(name: string) {
 
 function PermissionFields({ form }: { form: ReturnType<typeof usePermissionsForm> }) {
   const topics = useResource<TopicSummary[]>('/api/topics', Number.POSITIVE_INFINITY).data;
+  const missingText = useSeesAll('topics') ? 'Does not exist yet' : 'Does not exist yet, or is hidden from you';
   if (!hasFeature('acls')) return <p class="quiet">This cluster has no ACLs, so all users have full access.</p>;
   if (!form.isLoaded)
     return form.error === undefined ? <Loading>Permissions</Loading> : <ErrorMessage error={form.error} />;
@@ -238,7 +241,7 @@ function PermissionFields({ form }: { form: ReturnType<typeof usePermissionsForm
         placeholder={placeholder}
         options={names && suggestions(text, names)}
         fault={fieldFault(permission, text)}
-        hint={missing?.length ? `Does not exist yet: ${missing.join(', ')}` : undefined}
+        hint={missing?.length ? `${missingText}: ${missing.join(', ')}` : undefined}
       />
     );
   };
@@ -253,7 +256,8 @@ function PermissionFields({ form }: { form: ReturnType<typeof usePermissionsForm
       <p class="quiet small">
         Separate names with commas. orders.* matches names that start with "orders.", and * matches all names.
       </p>
-      {form.others.length > 0 && <OtherAcls acls={form.others} />}
+      {form.others.length > 0 && <OtherAcls title="Other ACLs (unchanged)" acls={form.others} />}
+      {form.shared.length > 0 && <OtherAcls title={`ACLs of all users (${ALL_USERS})`} acls={form.shared} />}
     </>
   );
 }
@@ -266,11 +270,11 @@ function suggestions(text: string, names: readonly string[]): string[] {
   return matching.slice(0, MAX_SUGGESTIONS).map((name) => start + name);
 }
 
-function OtherAcls({ acls }: { acls: readonly Acl[] }) {
+function OtherAcls({ title, acls }: { title: string; acls: readonly Acl[] }) {
   const more = acls.length - MAX_SHOWN_ACLS;
   return (
     <div class="other-acls">
-      <h3>Other ACLs (unchanged)</h3>
+      <h3>{title}</h3>
       <ul>
         {acls.slice(0, MAX_SHOWN_ACLS).map((acl) => {
           const text = `${acl.permission === 'allow' ? 'Allowed' : 'Denied'}: ${ruleText(acl)}`;

@@ -10,7 +10,7 @@ import { hasFeature } from '../../components/feature.tsx';
 import { type Column, fieldColumn, numberColumn } from '../../components/table.tsx';
 import { Name } from '../../components/text.tsx';
 import { formatCount, plural } from '../../model/format.ts';
-import { permissionLines } from '../../model/permission-fields.ts';
+import { ALL_USERS, permissionLines } from '../../model/permission-fields.ts';
 import { useQueueNames } from './queue-names.ts';
 import { UserForm } from './user-form.tsx';
 
@@ -25,10 +25,14 @@ function permissionsColumn(acls: readonly Acl[], queueNames: readonly string[]):
     if (!byPrincipal.has(acl.principal)) byPrincipal.set(acl.principal, []);
     byPrincipal.get(acl.principal)!.push(acl);
   }
+  const linesOf = (principal: string): string[] => {
+    const { permissions, others } = permissionsOfAcls(byPrincipal.get(principal) ?? [], queueNames);
+    return permissionLines(permissions, others.length);
+  };
+  const shared = linesOf(ALL_USERS).map((line) => `${line} (through ${ALL_USERS})`);
   const render = ({ name, isSuperUser }: User) => {
     if (isSuperUser) return 'everything, as a super user';
-    const { permissions, others } = permissionsOfAcls(byPrincipal.get(`User:${name}`) ?? [], queueNames);
-    const lines = permissionLines(permissions, others.length);
+    const lines = [...linesOf(`User:${name}`), ...shared];
     if (lines.length === 0)
       return <span class="quiet">no ACLs{isSuperUser === null && ', but may be a super user'}</span>;
     return lines.map((line) => (

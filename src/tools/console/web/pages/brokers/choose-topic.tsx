@@ -3,6 +3,7 @@ import type { TopicSummary } from '../../../api/api-types.ts';
 import { useResource } from '../../browser/resource.ts';
 import { Button, TextField } from '../../components/controls.tsx';
 import { Dialog } from '../../components/dialog.tsx';
+import { useSeesAll } from '../../components/visibility.tsx';
 import { matchesFilter } from '../../model/rows.ts';
 
 const MAX_SUGGESTIONS = 50;
@@ -20,6 +21,7 @@ export function ChooseTopicDialog({ title, onChoose, onClose }: ChooseTopicDialo
   const names = topics?.map((topic) => topic.name) ?? [];
   const matching = names.filter((each) => matchesFilter(each, name.trim()));
   const isUnknown = topics !== undefined && matching.length === 0;
+  const unknownText = useSeesAll('topics') ? 'No topic has this name.' : 'No topic that you can see has this name.';
   return (
     <Dialog label={title} onClose={onClose}>
       <form
@@ -34,7 +36,7 @@ export function ChooseTopicDialog({ title, onChoose, onClose }: ChooseTopicDialo
           value={name}
           onInput={setName}
           options={matching.slice(0, MAX_SUGGESTIONS)}
-          fault={isUnknown ? 'No topic has this name.' : undefined}
+          fault={isUnknown ? unknownText : undefined}
           isRequired
           hasFocus
         />

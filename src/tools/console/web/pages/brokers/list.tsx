@@ -6,6 +6,7 @@ import { Button } from '../../components/controls.tsx';
 import { Loaded } from '../../components/messages.tsx';
 import { Page } from '../../components/page.tsx';
 import { Table } from '../../components/table.tsx';
+import { Coverage } from '../../components/visibility.tsx';
 import { BalancerSection } from './balancer.tsx';
 import { ChooseTopicDialog } from './choose-topic.tsx';
 import { BROKER_COLUMNS } from './columns.tsx';
@@ -18,6 +19,7 @@ export function BrokersPage() {
   const [topic, setTopic] = useState<string>();
   return (
     <Page title="Brokers" actions={allowsChanges() && <Button onClick={() => setChoosing(true)}>Move replicas</Button>}>
+      <Coverage of={['topics']} />
       <Loaded resource={brokers}>
         {(rows) => (
           <Table

@@ -6,6 +6,7 @@ import { Empty } from '../../components/messages.tsx';
 import { PARTITION_COLUMN, partitionKey, topicColumn } from '../../components/partition-columns.tsx';
 import { actionColumn, type Column, numberColumn, Table } from '../../components/table.tsx';
 import { Badge } from '../../components/text.tsx';
+import { EmptyOrHidden } from '../../components/visibility.tsx';
 import { formatBytes } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { ReassignDialog } from './reassign.tsx';
@@ -40,7 +41,14 @@ function columnsWith(onMove: (replica: BrokerReplica) => void): Column<BrokerRep
 export function BrokerPartitions({ broker: { id, partitionList } }: { broker: BrokerDetails }) {
   const [moved, setMoved] = useState<BrokerReplica>();
   const { filter = '', leads } = location.value.query;
-  if (partitionList.length === 0) return <Empty title="The broker has no replicas" />;
+  if (partitionList.length === 0)
+    return (
+      <EmptyOrHidden
+        of={['topics']}
+        title="The broker has no replicas"
+        hiddenTitle="The broker has no replicas that you can see"
+      />
+    );
   const shown = partitionList.filter(
     ({ topic, isLeader }) => (leads !== '1' || isLeader) && (filter === '' || matchesFilter(topic, filter)),
   );

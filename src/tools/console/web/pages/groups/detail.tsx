@@ -6,6 +6,7 @@ import { UnavailablePartitions } from '../../components/outage.tsx';
 import { type Fact, Facts, Metrics, Page, Section } from '../../components/page.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Link, Name } from '../../components/text.tsx';
+import { Coverage } from '../../components/visibility.tsx';
 import { formatCount, formatDuration, formatShort, plural } from '../../model/format.ts';
 import { lagReasons } from '../../model/lag-reasons.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
@@ -40,7 +41,9 @@ export function GroupPage({ params }: { params: Query }) {
         current={tab}
         path={['groups', id]}
         resource={group}
-      />
+      >
+        {tab !== 'config' && <Coverage of={['topics']} />}
+      </Tabs>
     </Page>
   );
 }

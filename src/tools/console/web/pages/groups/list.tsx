@@ -2,7 +2,7 @@ import type { GroupSummary } from '../../../api/api-types.ts';
 import { location } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { FilterBar } from '../../components/filter-bar.tsx';
-import { Empty, Loaded } from '../../components/messages.tsx';
+import { Loaded } from '../../components/messages.tsx';
 import { IncompleteList } from '../../components/outage.tsx';
 import { Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
@@ -10,6 +10,7 @@ import { Name, NameLink } from '../../components/text.tsx';
 import { formatCount } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from './columns.tsx';
+import { Coverage, EmptyOrHidden } from '../../components/visibility.tsx';
 
 const MAX_TOPIC_NAMES = 3;
 
@@ -43,6 +44,7 @@ export function GroupsPage() {
   const groups = useResource<GroupSummary[]>('/api/groups');
   return (
     <Page title="Groups">
+      <Coverage of={['groups', 'topics']} />
       <IncompleteList of="groups" />
       <Loaded resource={groups}>{(rows) => <GroupList groups={rows} />}</Loaded>
     </Page>
@@ -59,9 +61,9 @@ function GroupList({ groups }: { groups: readonly GroupSummary[] }) {
   );
   if (groups.length === 0) {
     return (
-      <Empty title="There are no groups yet">
+      <EmptyOrHidden of={['groups']} title="There are no groups yet" hiddenTitle="No groups are visible to you">
         <p class="quiet">A group appears when its first consumer connects.</p>
-      </Empty>
+      </EmptyOrHidden>
     );
   }
   return (
@@ -79,7 +81,7 @@ function GroupList({ groups }: { groups: readonly GroupSummary[] }) {
         columns={COLUMNS}
         rowKey={({ id }) => id}
         defaultSort="id"
-        empty={<Empty title="No group matches" />}
+        empty={<EmptyOrHidden of={['groups']} title="No group matches" hiddenTitle="No group that you can see matches" />}
       />
     </>
   );

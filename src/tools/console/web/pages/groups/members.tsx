@@ -2,6 +2,7 @@ import type { GroupDetails, GroupMember, TopicPartition } from '../../../api/api
 import { Empty } from '../../components/messages.tsx';
 import { type Column, fieldColumn, MAX_RENDERED_ROWS, Table } from '../../components/table.tsx';
 import { Name, NameLink } from '../../components/text.tsx';
+import { useSeesAll } from '../../components/visibility.tsx';
 import { formatCount } from '../../model/format.ts';
 import { byTopic, formatNumbers } from '../../model/partitions.ts';
 
@@ -9,7 +10,8 @@ const MAX_TOPICS = 10;
 
 /** The partitions of a member, by topic. */
 function Assignment({ partitions }: { partitions: readonly TopicPartition[] }) {
-  if (partitions.length === 0) return <span class="quiet">None</span>;
+  const seesAll = useSeesAll('topics');
+  if (partitions.length === 0) return <span class="quiet">{seesAll ? 'None' : 'None that you can see'}</span>;
   const topics = byTopic(partitions);
   return (
     <>

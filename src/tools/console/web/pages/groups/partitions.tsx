@@ -5,6 +5,7 @@ import { Empty } from '../../components/messages.tsx';
 import { PARTITION_COLUMN, partitionKey, topicColumn } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Badge, Link, Name } from '../../components/text.tsx';
+import { EmptyOrHidden } from '../../components/visibility.tsx';
 import { formatCount, UNKNOWN } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
@@ -71,7 +72,9 @@ export function GroupPartitions({ group: { type, memberList, partitionList } }: 
   const isQueue = type === 'share';
   if (partitionList.length === 0) {
     return (
-      <Empty
+      <EmptyOrHidden
+        of={['topics']}
+        hiddenTitle="The group reads no topic that you can see"
         title={
           isQueue
             ? 'No worker has read from this queue yet'

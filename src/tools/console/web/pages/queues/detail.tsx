@@ -11,6 +11,7 @@ import { partitionKey } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Badge, Link, Name } from '../../components/text.tsx';
+import { Coverage } from '../../components/visibility.tsx';
 import { formatCount, formatExactDuration, formatShort, formatZonedTime } from '../../model/format.ts';
 import { jobUrl, positionOf } from '../../model/jobs.ts';
 import { buildUrl, type Query, recordUrl } from '../../model/url.ts';
@@ -64,7 +65,9 @@ export function QueuePage({ params }: { params: Query }) {
         current={isQueue ? (tab === 'dead-letters' ? 'jobs' : tab) : plainTabOf(tab)}
         path={['queues', id]}
         resource={queue}
-      />
+      >
+        {tab !== 'config' && <Coverage of={['topics']} />}
+      </Tabs>
     </Page>
   );
 }

@@ -9,6 +9,7 @@ import { Button } from '../../components/controls.tsx';
 import { Loaded, Message } from '../../components/messages.tsx';
 import { Columns, type Fact, Facts, Page, Section } from '../../components/page.tsx';
 import { Badge, Link, Name } from '../../components/text.tsx';
+import { useSeesAll } from '../../components/visibility.tsx';
 import { formatBytes, formatZonedTime } from '../../model/format.ts';
 import { JOB_STATES, jobsUrl, positionOf } from '../../model/jobs.ts';
 import { hexDump } from '../../model/record-text.ts';
@@ -25,6 +26,7 @@ export function JobPage({ params: { id: group = '' } }: { params: Query }) {
   const target = { group, topic };
   const job = useResource<JobDetails>(queueUrl(target, ['job'], { id, at }), REFRESH_MS);
   const queue = useResource<QueueDetails>(buildUrl(['api', 'queues', group])).data;
+  const mayBeHidden = !useSeesAll('topics') && job.error?.code === 'JOB_NOT_FOUND';
   return (
     <Page
       title={`Job ${job.data?.id ?? id}`}
@@ -32,6 +34,9 @@ export function JobPage({ params: { id: group = '' } }: { params: Query }) {
       actions={job.data && <Actions target={target} job={job.data} />}
     >
       <Loaded resource={job}>{(data) => <Job job={data} target={target} queue={queue} />}</Loaded>
+      {mayBeHidden && (
+        <p class="quiet">The job may still be in a dead-letter topic that you have no permission to read.</p>
+      )}
     </Page>
   );
 }

@@ -2,10 +2,11 @@ import type { QueueList, QueueSummary } from '../../../api/api-types.ts';
 import { location } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { FilterBar } from '../../components/filter-bar.tsx';
-import { Empty, Loaded, Message } from '../../components/messages.tsx';
+import { Loaded, Message } from '../../components/messages.tsx';
 import { Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
 import { Badge, Link, NameLink } from '../../components/text.tsx';
+import { Coverage, EmptyOrHidden } from '../../components/visibility.tsx';
 import { formatCount } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { visibleText } from '../../model/visible-text.ts';
@@ -36,6 +37,7 @@ export function QueuesPage() {
   const list = useResource<QueueList>('/api/queues');
   return (
     <Page title="Queues" actions={<CreateQueue />}>
+      <Coverage of={['groups', 'topics']} />
       {list.data !== undefined && list.data.missing.length > 0 && (
         <Message tone="bad">
           <p>
@@ -53,9 +55,9 @@ function Queues({ queues }: { queues: readonly QueueSummary[] }) {
   const shown = queues.filter(({ id }) => matchesFilter(id, filter));
   if (queues.length === 0) {
     return (
-      <Empty title="There are no queues yet">
+      <EmptyOrHidden of={['groups']} title="There are no queues yet" hiddenTitle="No queues are visible to you">
         <p class="quiet">A queue appears when you create it, or when its first worker starts.</p>
-      </Empty>
+      </EmptyOrHidden>
     );
   }
   const columns = [NAME_COLUMN, ...countColumns(queues), ...LAST_COLUMNS];
@@ -68,7 +70,9 @@ function Queues({ queues }: { queues: readonly QueueSummary[] }) {
         columns={columns}
         rowKey={({ id }) => id}
         defaultSort="id"
-        empty={<Empty title="No queue matches" />}
+        empty={
+          <EmptyOrHidden of={['groups']} title="No queue matches" hiddenTitle="No queue that you can see matches" />
+        }
       />
       {queues.some(hasOnlyLag) && <p class="quiet">Apache Kafka reports only how many jobs are unfinished.</p>}
     </>

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import type { SubjectList, SubjectSummary } from '../../../api/api-types.ts';
 import { location, setQuery } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
-import { allowsChanges, commands } from '../../browser/session.ts';
+import { allowsChanges, commands, session } from '../../browser/session.ts';
 import { useSettled } from '../../browser/settled.ts';
 import { Button, Check, SearchInput } from '../../components/controls.tsx';
 import { CopyBox } from '../../components/dialog.tsx';
@@ -10,6 +10,7 @@ import { Empty, Loaded } from '../../components/messages.tsx';
 import { Page, Toolbar } from '../../components/page.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Tag } from '../../components/text.tsx';
+import { Coverage, EmptyOrHidden } from '../../components/visibility.tsx';
 import { formatCount, plural, UNKNOWN } from '../../model/format.ts';
 import { typeName } from '../../model/schema-text.ts';
 import { buildUrl } from '../../model/url.ts';
@@ -63,6 +64,7 @@ export function SubjectsPage() {
   );
   return (
     <Page title="Schemas" actions={register}>
+      {isBuiltIn() && <Coverage of={['topics']} />}
       <Toolbar>
         <SearchInput
           label="Filter by name"
@@ -84,13 +86,22 @@ export function SubjectsPage() {
   );
 }
 
+/** The built-in registry lists a subject if the user may describe its topic. */
+function isBuiltIn(): boolean {
+  return session.value?.registry === undefined;
+}
+
 function Subjects({ list, page, filter }: { list: SubjectList; page: number; filter: string }) {
   const { subjects, matching, pageSize } = list;
   if (matching === 0) {
     return (
-      <Empty title={filter === '' ? 'There are no subjects yet' : 'No subject matches'}>
+      <EmptyOrHidden
+        of={isBuiltIn() ? ['topics'] : []}
+        title={filter === '' ? 'There are no subjects yet' : 'No subject matches'}
+        hiddenTitle={filter === '' ? 'No subjects are visible to you' : 'No subject that you can see matches'}
+      >
         {filter === '' && <p class="quiet">Serializers register their schema when they send their first record.</p>}
-      </Empty>
+      </EmptyOrHidden>
     );
   }
   const pages = Math.ceil(matching / pageSize);

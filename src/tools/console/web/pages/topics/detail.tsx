@@ -7,6 +7,12 @@ import { Facts, Metrics, Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Age, Badge, NameLink } from '../../components/text.tsx';
+import {
+  Coverage,
+  EmptyOrHidden,
+  NEEDS_CLUSTER_PERMISSION,
+  useLacksClusterPermission,
+} from '../../components/visibility.tsx';
 import { retentionText } from '../../model/config-meaning.ts';
 import { formatByteRate, formatBytes, formatCount, formatRate, UNKNOWN } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
@@ -25,7 +31,7 @@ const TABS: readonly Tab<TopicDetails>[] = [
   ['', 'Overview', (topic) => <TopicOverview topic={topic} />],
   ['records', 'Records', (topic) => <RecordBrowser topic={topic.name} partitions={topic.partitionList} />],
   ['partitions', 'Partitions', (topic) => <Picture topic={topic} />],
-  ['consumers', 'Consumers', (topic) => <Consumers consumers={topic.consumers} />],
+  ['consumers', 'Consumers', (topic) => <Consumers topic={topic} />],
   ['config', 'Configuration', (topic) => <ConfigView type="topic" name={topic.name} />],
 ];
 
@@ -52,6 +58,7 @@ export function TopicPage({ params }: { params: Query }) {
         path={['topics', name]}
         resource={topic}
       >
+        {(tab === 'consumers' || tab === 'partitions') && <Coverage of={['groups']} />}
         {tab !== 'records' && <UnavailablePartitions count={topic.data?.unavailable} />}
         {tab !== 'records' && topic.data && <TopicRole topic={topic.data} />}
       </Tabs>
@@ -62,6 +69,9 @@ export function TopicPage({ params }: { params: Query }) {
 function TopicOverview({ topic }: { topic: TopicDetails }) {
   const { name, underReplicated } = topic;
   const schemaFacts = useSchemaFacts(name);
+  const sizeNote = topic.tier ? 'On disk, without replicas' : 'Without replicas';
+  const lacksPermission = useLacksClusterPermission();
+  const noRetention = topic.areConfigsHidden ? 'Requires DescribeConfigs permission on the topic' : UNKNOWN;
   return (
     <>
       <ProblemMessages problems={topic.problems} />
@@ -71,7 +81,7 @@ function TopicOverview({ topic }: { topic: TopicDetails }) {
           {
             label: 'Size',
             value: formatBytes(topic.bytes),
-            note: topic.tier ? 'On disk, without replicas' : 'Without replicas',
+            note: lacksPermission ? NEEDS_CLUSTER_PERMISSION : sizeNote,
           },
           {
             label: 'Written',
@@ -99,7 +109,7 @@ function TopicOverview({ topic }: { topic: TopicDetails }) {
               </Badge>
             ),
           ],
-          ['Retention', topic.retention === null ? UNKNOWN : retentionText(topic.retention)],
+          ['Retention', topic.retention === null ? noRetention : retentionText(topic.retention)],
           ...tierFacts(topic.tier),
           ...schemaFacts,
           ['Id', <span class="mono">{topic.id}</span>],
@@ -124,12 +134,17 @@ const CONSUMER_COLUMNS: readonly Column<TopicConsumer>[] = [
   { ...LAG_TIME_COLUMN, from: undefined },
 ];
 
-function Consumers({ consumers }: { consumers: readonly TopicConsumer[] }) {
+function Consumers({ topic: { consumers, groups } }: { topic: TopicDetails }) {
+  if (groups === null) return <Empty title="The groups are not known yet" />;
   if (consumers.length === 0) {
     return (
-      <Empty title="No group reads this topic">
+      <EmptyOrHidden
+        of={['groups']}
+        title="No group reads this topic"
+        hiddenTitle="No group that you can see reads this topic"
+      >
         <p class="quiet">Consumers without a group, such as this console, do not appear here.</p>
-      </Empty>
+      </EmptyOrHidden>
     );
   }
   return (

@@ -5,10 +5,11 @@ import { useResource } from '../../browser/resource.ts';
 import { allowsChanges } from '../../browser/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { FilterBar } from '../../components/filter-bar.tsx';
-import { Empty, Loaded } from '../../components/messages.tsx';
+import { Loaded } from '../../components/messages.tsx';
 import { Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
 import { Age, Badge, NameLink } from '../../components/text.tsx';
+import { Coverage, EmptyOrHidden } from '../../components/visibility.tsx';
 import { formatByteRate, formatBytes, formatCount, formatRate } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
 import { CreateTopicDialog } from './create.tsx';
@@ -64,6 +65,7 @@ export function TopicsPage() {
   );
   return (
     <Page title="Topics" actions={create}>
+      <Coverage of={['topics', 'groups']} />
       <Loaded resource={topics}>{(rows) => <TopicList topics={rows} />}</Loaded>
       {isCreating && <CreateTopicDialog onClose={() => setCreating(false)} />}
     </Page>
@@ -87,10 +89,12 @@ function TopicList({ topics }: { topics: readonly TopicSummary[] }) {
       />
       {shown.length > 0 ? (
         <Table label="Topics" rows={shown} columns={COLUMNS} rowKey={({ name }) => name} defaultSort="name" />
+      ) : filter === '' ? (
+        <EmptyOrHidden of={['topics']} title="There are no topics yet" hiddenTitle="No topics are visible to you">
+          <p class="quiet">Create a topic to send and receive records.</p>
+        </EmptyOrHidden>
       ) : (
-        <Empty title={filter === '' ? 'There are no topics yet' : 'No topic matches'}>
-          {filter === '' && <p class="quiet">Create a topic to send and receive records.</p>}
-        </Empty>
+        <EmptyOrHidden of={['topics']} title="No topic matches" hiddenTitle="No topic that you can see matches" />
       )}
     </>
   );

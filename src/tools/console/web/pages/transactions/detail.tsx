@@ -10,6 +10,7 @@ import { Facts, Page, Section } from '../../components/page.tsx';
 import { PARTITION_COLUMN, partitionKey, topicColumn } from '../../components/partition-columns.tsx';
 import { type Column, Table } from '../../components/table.tsx';
 import { Age, Link } from '../../components/text.tsx';
+import { Coverage, EmptyOrHidden } from '../../components/visibility.tsx';
 import { formatExactDuration } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { isOpen, TransactionState } from './state.tsx';
@@ -74,13 +75,24 @@ function Details({ transaction }: { transaction: TransactionDetails }) {
         ]}
       />
       <Section title="Partitions">
+        {isOpen(state) && <Coverage of={['topics']} />}
         <Table
           label="Partitions"
           rows={partitions}
           columns={COLUMNS}
           rowKey={partitionKey}
           defaultSort="topic"
-          empty={<Empty title="No transaction is open" />}
+          empty={
+            isOpen(state) ? (
+              <EmptyOrHidden
+                of={['topics']}
+                title="No partitions are left to complete"
+                hiddenTitle="The transaction writes to no topic that you can see"
+              />
+            ) : (
+              <Empty title="No transaction is open" />
+            )
+          }
         />
       </Section>
     </>

@@ -3,7 +3,7 @@ import { location } from '../../browser/location.ts';
 import { useResource } from '../../browser/resource.ts';
 import { Feature } from '../../components/feature.tsx';
 import { FilterBar } from '../../components/filter-bar.tsx';
-import { Empty, Loaded } from '../../components/messages.tsx';
+import { Loaded } from '../../components/messages.tsx';
 import { IncompleteList } from '../../components/outage.tsx';
 import { Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
@@ -12,6 +12,7 @@ import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
 import { HangingTransactions } from './hanging.tsx';
 import { isOpen, TransactionState } from './state.tsx';
+import { Coverage, EmptyOrHidden } from '../../components/visibility.tsx';
 
 const COLUMNS: readonly Column<TransactionSummary>[] = [
   fieldColumn('transactionalId', 'Transactional id', { id: 'id' }, ({ transactionalId }) => (
@@ -28,6 +29,7 @@ export function TransactionsPage() {
   return (
     <Page title="Transactions">
       <Feature name="transactions">
+        <Coverage of={['transactions', 'topics']} />
         <IncompleteList of="transactions" />
         <Transactions />
       </Feature>
@@ -49,9 +51,9 @@ function TransactionList({ transactions }: { transactions: readonly TransactionS
   const { filter = '', open } = location.value.query;
   if (transactions.length === 0) {
     return (
-      <Empty title="There are no transactions yet">
+      <EmptyOrHidden of={['transactions']} title="There are no transactions yet" hiddenTitle="No transactions are visible to you">
         <p class="quiet">A producer with a transactional id appears here when it connects.</p>
-      </Empty>
+      </EmptyOrHidden>
     );
   }
   const shown = transactions.filter(
@@ -73,7 +75,7 @@ function TransactionList({ transactions }: { transactions: readonly TransactionS
         columns={COLUMNS}
         rowKey={({ transactionalId }) => transactionalId}
         defaultSort="id"
-        empty={<Empty title="No transaction matches" />}
+        empty={<EmptyOrHidden of={['transactions']} title="No transaction matches" hiddenTitle="No transaction that you can see matches" />}
       />
     </>
   );
