@@ -14,6 +14,8 @@ export function testTransactions(context: Context): void {
     const transaction = producer.transaction(async ({ send }) => {
       await send({ topic: 'payments', partition: 1, value: 'x' });
       await page.open(served, '/transactions?open=1');
+      await page.row(ID).getByText('payments', { exact: true }).waitFor();
+      await page.row(ID).locator('time').waitFor();
       await page.photograph('transactions');
       await page.page.getByRole('link', { name: ID }).click();
       await page.page.getByRole('table', { name: 'Partitions' }).getByText('payments').waitFor();

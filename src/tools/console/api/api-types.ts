@@ -942,10 +942,13 @@ export interface TransactionSummary {
   readonly producerId: number;
   /** For example `Ongoing` or `CompleteCommit`. */
   readonly state: string;
+  /** Null and empty unless a transaction is open. */
+  readonly startedAt: number | null;
+  readonly topics: readonly string[];
 }
 
 /** `GET /api/transactions/ID` */
-export interface TransactionDetails extends TransactionSummary {
+export interface TransactionDetails extends Omit<TransactionSummary, 'topics'> {
   readonly producerEpoch: number;
   readonly timeoutMs: number;
   /** Null if no transaction has begun yet. */

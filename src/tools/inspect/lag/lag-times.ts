@@ -1,9 +1,14 @@
-/** Measures consumer lag in seconds from the client side, by fetching each group's first unread record. */
+/**
+ * Measures consumer lag in seconds from the client side, by fetching each group's first unread record. A share group's
+ * first record may be a job that is not due, so its leaders are asked for the oldest job instead.
+ */
 
 import type { BrokerConnection } from '../../../client/cluster/broker-connection.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import type { TopicInfo } from '../../../client/cluster/metadata-cache.ts';
 import { unlessSilent } from '../../../client/cluster/silent-brokers.ts';
+import { countPartitions } from '../../../client/queue/admin/queue-counts.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
 import type { BrokerId, Offset, TopicPartition } from '../../../common/base/units.ts';
 import { fetch } from '../../../common/protocol/apis/fetch.ts';
 import {
@@ -19,6 +24,8 @@ export interface Lag extends TopicPartition {
   readonly committed: Offset;
   /** The lag in records, if known. */
   readonly lag: number | undefined;
+  /** The ID of the group, if it is a share group. */
+  readonly shareGroup?: string | undefined;
 }
 
 type LedPosition = GroupPosition & { readonly leader: BrokerId };
@@ -39,28 +46,35 @@ export class LagTimes {
   }
 
   /**
-   * Takes each group's partition lags and returns a lookup for a lag in seconds, which is undefined until its timestamp
-   * is known.
+   * Takes each group's partition lags and returns a lookup for their lags in seconds, which are undefined until their
+   * timestamps are known.
    */
   async read(groups: readonly (readonly Lag[])[]): Promise<(lag: Lag) => number | undefined> {
     const cluster = this.#cluster;
     const budget = TurnBudget.of(cluster.dependencies.clock);
     const topics = new Map<string, TopicInfo | undefined>();
     const behind = new Set<string>();
+    const shared: Lag[] = [];
     await budget.map(MEASURING_LAG, groups, (lags) => {
-      for (const { topic, lag } of lags) {
+      for (const each of lags) {
+        const { topic, lag, shareGroup } = each;
         if (!topics.has(topic)) topics.set(topic, cluster.lastKnownTopic(topic));
         if (lag) behind.add(topic);
+        if (lag && shareGroup !== undefined) shared.push(each);
       }
     });
-    const starts = await allOffsets(
-      cluster,
-      [...behind].flatMap((name) => topics.get(name) ?? []),
-      'earliest',
-    );
-    const positionOf = ({ topic, partition, committed, lag }: Lag): LedPosition | undefined => {
+    const [starts, jobAges] = await Promise.all([
+      allOffsets(
+        cluster,
+        [...behind].flatMap((name) => topics.get(name) ?? []),
+        'earliest',
+      ),
+      oldestJobSeconds(cluster, shared),
+    ]);
+    const positionOf = (each: Lag): LedPosition | undefined => {
+      const { topic, partition, committed, lag } = each;
       const info = topics.get(topic);
-      if (lag === undefined || info === undefined) return undefined;
+      if (lag === undefined || info === undefined || jobAges.has(each)) return undefined;
       const start = starts.get(topic)?.[partition]?.offset ?? 0;
       const leader = info.partitions[partition]?.leader ?? -1;
       return { topic, topicId: info.id, partition, committed, start, end: committed + lag, leader };
@@ -80,9 +94,25 @@ export class LagTimes {
     await Promise.allSettled(Array.from(leaders, (id) => unlessSilent(cluster, id, () => findAt(id))));
     return (each) => {
       const position = positionOf(each);
-      return position && this.#unread.secondsOf(position);
+      return position === undefined ? jobAges.get(each) : this.#unread.secondsOf(position);
     };
   }
+}
+
+/** Omits the partitions of Apache Kafka, whose leaders do not count jobs. */
+async function oldestJobSeconds(cluster: Cluster, lags: readonly Lag[]): Promise<Map<Lag, number | undefined>> {
+  const wanted = lags.map(({ shareGroup, topic, partition }) => ({ groupId: shareGroup!, topic, partition }));
+  const counted = await countPartitions(cluster, wanted, { wantsFailures: false }).catch(recoverWith(undefined));
+  const nowMs = cluster.dependencies.clock.wallMs();
+  const ages = new Map<Lag, number | undefined>();
+  for (const [index, lag] of lags.entries()) {
+    const { counts, error } = counted?.[index] ?? {};
+    if (counts === undefined) {
+      if (counted === undefined || error !== undefined) ages.set(lag, undefined);
+    } else if (counts.oldestTimestamp >= 0) ages.set(lag, Math.max(0, nowMs - counts.oldestTimestamp) / 1000);
+    else ages.set(lag, counts.waiting > 0 ? undefined : 0);
+  }
+  return ages;
 }
 
 function* positionsOf(

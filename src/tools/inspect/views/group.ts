@@ -28,6 +28,7 @@ export async function readGroupProgress(cluster: Cluster, group: GroupDescriptio
   const lags = (await fromCoordinator(cluster, { kind: 'group', key: group.id }, read)).map((each) => ({
     ...each,
     committed: Number(each.current ?? -1),
+    shareGroup: group.type === 'share' ? group.id : undefined,
   }));
   const secondsOf = options.maxTimes === 0 ? undefined : await new LagTimes(cluster, options.maxTimes).read([lags]);
   const [standstills, deleted] = await Promise.all([

@@ -74,6 +74,7 @@ export async function groupStates(
         topic,
         partition,
         committed,
+        shareGroup: group.type === 'share' ? group.id : undefined,
         lag: end === undefined ? undefined : (lag ?? lagInRecords(committed, end)),
         isUnknown: group.lacksOffsets === true || (end === undefined && partition < ends.length),
         lagSeconds: undefined as number | undefined,

@@ -1,10 +1,12 @@
 /** Transactions: list, details, abort. */
 
-import { isUnavailable } from '../../../../client/admin/availability.ts';
+import { fromBrokers, isUnavailable } from '../../../../client/admin/availability.ts';
 import * as transactions from '../../../../client/admin/transactions.ts';
 import { text, wholeNumber } from '../../../../client/base/arguments.ts';
 import { silentBrokers } from '../../../../client/cluster/silent-brokers.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
+import { describeTransactions } from '../../../../common/protocol/apis/describe-transactions.ts';
+import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { checkedBody } from '../../../../server/http/validation.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
@@ -38,8 +40,37 @@ export const transactionRoutes: readonly Route[] = [
   },
 ];
 
+const IDLE_STATES = ['Empty', 'CompleteCommit', 'CompleteAbort', 'Dead'];
+const MAX_DESCRIBED_PER_BROKER = 1000;
+
 async function listTransactions({ cluster }: ApiRequest): Promise<TransactionSummary[]> {
-  return (await transactions.listAvailableTransactions(cluster)).results;
+  const listed = (await transactions.listAvailableTransactions(cluster)).results;
+  const open = Map.groupBy(
+    listed.filter(({ state }) => !IDLE_STATES.includes(state)),
+    ({ coordinator }) => coordinator,
+  );
+  const { results } = await fromBrokers(cluster, [...open.keys()], async (broker, signal) => {
+    const transactionalIds = open
+      .get(broker)!
+      .slice(0, MAX_DESCRIBED_PER_BROKER)
+      .map((each) => each.transactionalId);
+    return (await cluster.call(broker, describeTransactions, { transactionalIds }, { signal })).transactionStates;
+  });
+  const described = new Map(
+    results.filter(({ errorCode }) => errorCode === ErrorCode.NONE).map((each) => [each.transactionalId, each]),
+  );
+  return listed.map((each) => {
+    const found = described.get(each.transactionalId);
+    const state = found?.transactionState ?? each.state;
+    if (found === undefined || IDLE_STATES.includes(state)) return { ...each, state, startedAt: null, topics: [] };
+    const topics = found.topics.map(({ topic }) => topic).sort();
+    return {
+      ...each,
+      state,
+      startedAt: found.transactionStartTimeMs < 0 ? null : found.transactionStartTimeMs,
+      topics,
+    };
+  });
 }
 
 function describeTransaction({ cluster, params }: ApiRequest): Promise<TransactionDetails> {

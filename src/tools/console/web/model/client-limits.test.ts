@@ -48,7 +48,11 @@ test('the bottleneck of a consumer is a quota, its processing or the brokers, bu
     consumerLimit({ ...NOTHING, consumer: { ...NOTHING.consumer, ...consumer } });
   assert.match(limit({ fetchLatencyMs: 500 }), /^Unknown/);
   assert.match(limit({ fetchLatencyMs: 500, idleRatio: 0.9, maxLag: 0 }), /^No bottleneck/);
-  assert.match(limit({ fetchLatencyMs: 500, idleRatio: 0.9, maxLag: 7 }), /^Brokers take 500 ms/);
+  const waiting = { fetchLatencyMs: 500, idleRatio: 0.9, maxLag: 7000 };
+  assert.match(limit({ ...waiting, fetchBytes: 1e6, recordsPerSecond: 20 }), /^Brokers take 500 ms/);
+  assert.match(limit({ ...waiting, fetchBytes: 0, recordsPerSecond: 0, commitLatencyMs: 20 }), /hung handler/);
+  assert.match(limit({ ...waiting, fetchBytes: 300, recordsPerSecond: 5 }), /hung handler/);
+  assert.match(limit({ ...waiting, fetchBytes: 300, recordsPerSecond: 5, maxLag: 7 }), /^No bottleneck/);
   assert.match(limit({ idleRatio: 0.04, maxLag: 7 }), /^Busy processing records 96 % of the time/);
   assert.match(limit({ idleRatio: 0.04, throttleTimeMs: 20 }), /^Throttled by a quota/);
   assert.match(limit({ idleRatio: 0.5, commitLatencyMs: 120 }), /^A commit takes 120 ms/);

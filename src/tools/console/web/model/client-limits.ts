@@ -1,11 +1,15 @@
 /** Diagnoses the bottleneck of a producer or consumer from the metrics it reports. */
 import type { ClientSummary } from '../../api/api-types.ts';
-import { formatMilliseconds, formatRate } from './format.ts';
+import { formatMilliseconds, formatRate, plural } from './format.ts';
 
 /** Shorter delays are normal. */
 const NOTICEABLE_MS = 10;
 /** A consumer that is idle for a smaller fraction of its time is overloaded. */
 const MIN_IDLE_RATIO = 0.1;
+/** Fetches of a backlog are larger. Smaller ones return all there is, so their latency is the wait for new records. */
+const MIN_BACKLOG_FETCH_BYTES = 256 * 1024;
+/** A lag that the consumer processes within this time may be a burst, or records in progress. */
+const MAX_CATCH_UP_SECONDS = 60;
 
 const isKnown = (metrics: object): boolean => Object.values(metrics).some((value) => value !== null);
 
@@ -46,7 +50,7 @@ export function producerLimit(client: ClientSummary): string {
 }
 
 export function consumerLimit({ consumer }: ClientSummary): string {
-  const { throttleTimeMs, idleRatio, fetchLatencyMs, commitLatencyMs, maxLag } = consumer;
+  const { throttleTimeMs, idleRatio, fetchLatencyMs, fetchBytes, commitLatencyMs, maxLag, recordsPerSecond } = consumer;
   if ((throttleTimeMs ?? 0) >= NOTICEABLE_MS) {
     return `Throttled by a quota for ${formatMilliseconds(throttleTimeMs)} per request.`;
   }
@@ -54,9 +58,13 @@ export function consumerLimit({ consumer }: ClientSummary): string {
     const percent = Math.round((1 - idleRatio) * 100);
     return `Busy processing records ${percent} % of the time. Add consumers or speed up processing.`;
   }
-  // Fetch latency only matters if there is lag, because the broker delays its response when there are no new records.
-  if ((maxLag ?? 0) > 0 && (fetchLatencyMs ?? 0) >= NOTICEABLE_MS) {
+  const fetchesBacklog = (maxLag ?? 0) > 0 && (fetchBytes ?? 0) >= MIN_BACKLOG_FETCH_BYTES;
+  if (fetchesBacklog && (fetchLatencyMs ?? 0) >= NOTICEABLE_MS) {
     return `Brokers take ${formatMilliseconds(fetchLatencyMs)} to return records.`;
+  }
+  // While concurrent handlers run, the loop that feeds them is idle.
+  if (!fetchesBacklog && (maxLag ?? 0) > (recordsPerSecond ?? Infinity) * MAX_CATCH_UP_SECONDS) {
+    return `Has a lag of ${plural(maxLag!, 'record')}, but consumes few or none. Check for a hung handler or a paused partition.`;
   }
   if ((commitLatencyMs ?? 0) >= NOTICEABLE_MS) return `A commit takes ${formatMilliseconds(commitLatencyMs)}.`;
   return idleRatio === null ? 'Unknown: the client does not report its utilization.' : 'No bottleneck found.';

@@ -6,36 +6,17 @@ import { Loaded } from '../../components/messages.tsx';
 import { IncompleteList } from '../../components/outage.tsx';
 import { Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
-import { Name, NameLink } from '../../components/text.tsx';
+import { NameLink } from '../../components/text.tsx';
+import { Coverage, EmptyOrHidden } from '../../components/visibility.tsx';
 import { formatCount } from '../../model/format.ts';
 import { matchesFilter } from '../../model/rows.ts';
-import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN } from './columns.tsx';
-import { Coverage, EmptyOrHidden } from '../../components/visibility.tsx';
-
-const MAX_TOPIC_NAMES = 3;
-
-/** Shows the first few topic names and a count of the rest. */
-function Topics({ names }: { names: readonly string[] }) {
-  const others = names.length - MAX_TOPIC_NAMES;
-  return (
-    <>
-      <Name>{names.slice(0, MAX_TOPIC_NAMES).join(', ')}</Name>
-      {others > 0 && <span class="quiet"> and {formatCount(others)} more</span>}
-    </>
-  );
-}
+import { LAG_COLUMN, LAG_TIME_COLUMN, STATE_COLUMN, TOPICS_COLUMN } from './columns.tsx';
 
 const COLUMNS: readonly Column<GroupSummary>[] = [
   fieldColumn('id', 'Group', {}, ({ id }) => <NameLink section="groups" name={id} />),
   STATE_COLUMN,
   numberColumn('members', 'Members', { width: '6.5rem', from: 'tablet' }, formatCount),
-  {
-    id: 'topics',
-    title: 'Topics',
-    from: 'desktop',
-    sortBy: ({ topics }) => topics[0] ?? null,
-    render: ({ topics }) => <Topics names={topics} />,
-  },
+  TOPICS_COLUMN,
   LAG_COLUMN,
   LAG_TIME_COLUMN,
 ];
@@ -81,7 +62,9 @@ function GroupList({ groups }: { groups: readonly GroupSummary[] }) {
         columns={COLUMNS}
         rowKey={({ id }) => id}
         defaultSort="id"
-        empty={<EmptyOrHidden of={['groups']} title="No group matches" hiddenTitle="No group that you can see matches" />}
+        empty={
+          <EmptyOrHidden of={['groups']} title="No group matches" hiddenTitle="No group that you can see matches" />
+        }
       />
     </>
   );

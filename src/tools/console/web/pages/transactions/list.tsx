@@ -7,20 +7,28 @@ import { Loaded } from '../../components/messages.tsx';
 import { IncompleteList } from '../../components/outage.tsx';
 import { Page } from '../../components/page.tsx';
 import { type Column, fieldColumn, numberColumn, Table } from '../../components/table.tsx';
-import { Link, NameLink } from '../../components/text.tsx';
+import { Age, Link, NameLink } from '../../components/text.tsx';
+import { Coverage, EmptyOrHidden } from '../../components/visibility.tsx';
 import { matchesFilter } from '../../model/rows.ts';
 import { buildUrl } from '../../model/url.ts';
+import { TOPICS_COLUMN } from '../groups/columns.tsx';
 import { HangingTransactions } from './hanging.tsx';
 import { isOpen, TransactionState } from './state.tsx';
-import { Coverage, EmptyOrHidden } from '../../components/visibility.tsx';
 
 const COLUMNS: readonly Column<TransactionSummary>[] = [
   fieldColumn('transactionalId', 'Transactional id', { id: 'id' }, ({ transactionalId }) => (
     <NameLink section="transactions" name={transactionalId} />
   )),
   fieldColumn('state', 'State', { width: '10rem' }, ({ state }) => <TransactionState state={state} />),
-  numberColumn('producerId', 'Producer id', { id: 'producer', width: '8rem', from: 'tablet' }, String),
-  fieldColumn('coordinator', 'Coordinator', { width: '8rem', isNumber: true, from: 'tablet' }, ({ coordinator }) => (
+  fieldColumn(
+    'startedAt',
+    'Started',
+    { id: 'started', width: '8rem', isNumber: true, from: 'tablet' },
+    ({ startedAt }) => <Age time={startedAt} />,
+  ),
+  { ...TOPICS_COLUMN, from: 'tablet' },
+  numberColumn('producerId', 'Producer id', { id: 'producer', width: '8rem', from: 'desktop' }, String),
+  fieldColumn('coordinator', 'Coordinator', { width: '8rem', isNumber: true, from: 'desktop' }, ({ coordinator }) => (
     <Link href={buildUrl(['brokers', String(coordinator)])}>{coordinator}</Link>
   )),
 ];
@@ -51,7 +59,11 @@ function TransactionList({ transactions }: { transactions: readonly TransactionS
   const { filter = '', open } = location.value.query;
   if (transactions.length === 0) {
     return (
-      <EmptyOrHidden of={['transactions']} title="There are no transactions yet" hiddenTitle="No transactions are visible to you">
+      <EmptyOrHidden
+        of={['transactions']}
+        title="There are no transactions yet"
+        hiddenTitle="No transactions are visible to you"
+      >
         <p class="quiet">A producer with a transactional id appears here when it connects.</p>
       </EmptyOrHidden>
     );
@@ -75,7 +87,13 @@ function TransactionList({ transactions }: { transactions: readonly TransactionS
         columns={COLUMNS}
         rowKey={({ transactionalId }) => transactionalId}
         defaultSort="id"
-        empty={<EmptyOrHidden of={['transactions']} title="No transaction matches" hiddenTitle="No transaction that you can see matches" />}
+        empty={
+          <EmptyOrHidden
+            of={['transactions']}
+            title="No transaction matches"
+            hiddenTitle="No transaction that you can see matches"
+          />
+        }
       />
     </>
   );
