@@ -173,7 +173,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The group {{ $labels.consumergroup }} has up to {{ $value }} pending dead letters in {{ $labels.topic }}.
-          description: Read the reasons with "sluice groups dead-letters {{ $labels.consumergroup }} --topic {{ $labels.topic }}". Fix the cause, then redrive, repair or skip them as docs/guides/repairing-dead-letters.md describes.
+          description: Read the reasons with "sluice groups dead-letters {{ $labels.consumergroup }} --topic {{ $labels.topic }}". Fix the cause, then redrive, repair or skip them as docs/guides/dead-letters.md describes.
 
   - name: sluice-queues
     rules:

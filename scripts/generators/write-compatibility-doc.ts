@@ -90,7 +90,7 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
 - **64-bit values:** Timestamps and committed offsets above 2^53, such as nanosecond timestamps, keep their full precision
   in the broker, dead-letter queues, backups, mirrors, exports, imports and \`sluice/kafkajs\`. In Sluice's own client, such
   a \`timestamp\` is rounded, and the precise value is available as
-  [\`exactTimestamp\`](client-reference.md#received-records). Sluice's client can read offsets above 2^53 exactly but cannot
+  [\`exactTimestamp\`](../guides/consumer.md#received-records). Sluice's client can read offsets above 2^53 exactly but cannot
   commit them. Lag, record ages, job times and the console's consumer group pages use rounded values. The broker rejects
   batches with a producer ID above 2^53, which no broker ever assigns.
 - **Internal topics** are created with fewer replicas than configured if the cluster has too few brokers. Sluice

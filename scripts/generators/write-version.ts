@@ -25,7 +25,6 @@ const COPIES: readonly (readonly [path: string, pattern: RegExp])[] = [
   ['docs/guides/clients.md', TARBALL],
   ['docs/guides/deployment.md', TARBALL],
   ['docs/runbooks/troubleshooting.md', TARBALL],
-  ['docs/reference/client-reference.md', TARBALL],
   ['docs/guides/kafkajs.md', PACKAGE_DESCRIPTION],
   ['docs/runbooks/operations.md', BROKER_ROW],
   ['docs/guides/testing.md', MAVEN_VERSION],

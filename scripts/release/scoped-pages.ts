@@ -75,7 +75,7 @@ function npmPassages({ full, client, kafkajs }: PackageNames): Passage[] {
     [INSTALL, /(?<=\| )`(?:npm install && npm run archive|docker build)/g, 'In a clone: $&'],
     ['docs/guides/clients.md', /Sluice is not published yet\..*?\.tgz\n```/s, shell(`npm install ${full}`)],
     [
-      'docs/reference/client-reference.md',
+      'docs/guides/clients.md',
       /Running \[`npm run packages`\].*?\.tgz`\./s,
       `Sluice has three npm packages. Install one by name, for example with \`npm install ${client}\`.`,
     ],

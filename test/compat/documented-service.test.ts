@@ -1,4 +1,4 @@
-/** The production service and the outbox relay of docs/guides/clients.md, run verbatim as child processes with a real PostgreSQL server. */
+/** The service of docs/guides/consumer.md and the outbox relay of docs/guides/producer.md, run verbatim as child processes with a real PostgreSQL server. */
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -19,7 +19,7 @@ import { endWithThisProcess } from '../harness/system/program.ts';
 import { requireToolchain } from '../harness/system/toolchain.ts';
 
 const block = (mark: string): string =>
-  blocksOf('guides/clients.md', 'Build a production service with PostgreSQL', mark)[0]!;
+  blocksOf('guides/consumer.md', 'Build a production service with PostgreSQL', mark)[0]!;
 const programs = findPostgres();
 const project = makeTemporaryDirectory('sluice-ledger');
 const service = join(project, 'ledger.mjs');
@@ -151,7 +151,7 @@ test('the service passes fault injection with explore()', async (context) => {
 test('the outbox relay sends every row in order, even one that commits late, across a crash and a deploy', async (context) => {
   if (requireToolchain(context, programs) === undefined) return;
   const recipe = (mark: string) =>
-    blocksOf('guides/clients.md', 'Publish database changes with a transactional outbox', mark)[0]!;
+    blocksOf('guides/producer.md', 'Publish database changes with a transactional outbox', mark)[0]!;
   writeFileSync(join(project, 'relay.mjs'), recipe('js postgres'));
   await database.query(recipe('sql'));
   await using cluster = await startCluster({ topics: ['order-events'] });

@@ -1,4 +1,4 @@
-/** The exactly-once service of docs/reference/client-reference.md, run verbatim as a child process against Sluice and Apache Kafka. */
+/** The exactly-once service of docs/guides/transactions.md, run verbatim as a child process against Sluice and Apache Kafka. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,11 +22,7 @@ import { requireToolchain } from '../harness/system/toolchain.ts';
 const TOPICS = ['purchases', 'receipts', 'purchases-failed'];
 const project = makeTemporaryDirectory('sluice-receipts');
 const service = join(project, 'receipts.mjs');
-const SOURCE = blocksOf(
-  'reference/client-reference.md',
-  'Exactly-once processing with a dead-letter topic',
-  'js service',
-)[0]!;
+const SOURCE = blocksOf('guides/transactions.md', 'Exactly-once processing with a dead-letter topic', 'js service')[0]!;
 
 before(() => {
   mkdirSync(join(project, 'node_modules'));

@@ -1,6 +1,6 @@
 /**
  * Runs the same probes with kafkajs and with `sluice/kafkajs` against one broker, and prints the share of observations that
- * are the same. It fails for a difference that docs/reference/kafkajs-reference.md does not list.
+ * are the same. It fails for a difference that docs/guides/kafkajs.md does not list.
  *
  * The seed chooses a part of the loose arguments. SLUICE_PROBES=pattern runs all probes whose title matches instead.
  */
@@ -94,7 +94,7 @@ function shareOf(observations: readonly Observation[]): string {
   return `${same} of ${observations.length} (${((100 * same) / observations.length).toFixed(1)} %)`;
 }
 
-test('sluice/kafkajs differs from kafkajs only as docs/reference/kafkajs-reference.md says', async (context) => {
+test('sluice/kafkajs differs from kafkajs only as docs/guides/kafkajs.md says', async (context) => {
   if (requireToolchain(context, await findNodeClient('kafkajs')) === undefined) return;
   const kafkajs = createRequire(join(clientsDirectory, 'node', 'package.json'))('kafkajs') as KafkaJS;
   const broker = await startTarget({ settings: CONFIG }, 'sluice');
@@ -127,8 +127,8 @@ test('sluice/kafkajs differs from kafkajs only as docs/reference/kafkajs-referen
   assert.deepEqual(observations.filter(isUnexpected), []);
 });
 
-test('docs/reference/kafkajs-reference.md has a row for each known difference', () => {
-  const page = readFileSync(join(projectRoot, 'docs', 'reference', 'kafkajs-reference.md'), 'utf8');
+test('docs/guides/kafkajs.md has a row for each known difference', () => {
+  const page = readFileSync(join(projectRoot, 'docs', 'guides', 'kafkajs.md'), 'utf8');
   assert.deepEqual(
     Object.keys(DIFFERENCES).filter((row) => !page.includes(`\n| ${row} |`)),
     [],

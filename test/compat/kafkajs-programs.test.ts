@@ -1,6 +1,6 @@
 /**
  * Plays generated programs with kafkajs and with `sluice/kafkajs` against one broker, in real time. It fails for a difference
- * that docs/reference/kafkajs-reference.md does not list.
+ * that docs/guides/kafkajs.md does not list.
  *
  * SLUICE_PROGRAMS=200 plays so many, from SLUICE_SEED on. All times are a quarter of the defaults, unless SLUICE_TIME_SCALE=1.
  */
@@ -41,7 +41,7 @@ const SETTINGS = {
   'transaction.state.log.num.partitions': '1',
 };
 
-test('in generated programs, sluice/kafkajs differs from kafkajs only as documented in docs/reference/kafkajs-reference.md', async (context) => {
+test('in generated programs, sluice/kafkajs differs from kafkajs only as documented in docs/guides/kafkajs.md', async (context) => {
   if (requireToolchain(context, await findNodeClient('kafkajs')) === undefined) return;
   const stage = await startStage(context);
   const results = await Promise.all(
@@ -86,8 +86,8 @@ test('with kafkajs and sluice/kafkajs, a synchronous handler gets each message o
   }
 });
 
-test('docs/reference/kafkajs-reference.md lists every difference allowed in generated programs', () => {
-  const page = readFileSync(join(projectRoot, 'docs', 'reference', 'kafkajs-reference.md'), 'utf8');
+test('docs/guides/kafkajs.md lists every difference allowed in generated programs', () => {
+  const page = readFileSync(join(projectRoot, 'docs', 'guides', 'kafkajs.md'), 'utf8');
   assert.deepEqual(
     Object.keys(KNOWN_DIFFERENCES).filter((row) => !page.includes(`\n| ${row} |`)),
     [],

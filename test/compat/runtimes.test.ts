@@ -22,7 +22,7 @@ const INSTALLATIONS = {
   plain: { library: 'sluice-client', flags: ['--omit=optional'], steps: STEPS },
   full: { library: 'sluice', flags: [], steps: [...STEPS, 'startBroker', 'command'] },
 };
-/** The permissions that docs/reference/client-reference.md names. */
+/** The permissions that docs/guides/clients.md names. */
 const FLAGS: Readonly<Record<Runtime, readonly string[]>> = {
   node: [],
   bun: ['--no-install'],

@@ -6,6 +6,11 @@ import { sanitizeError } from './sanitize-error.ts';
 /**
  * A logger such as `console`, pino or winston. Each method is called with one line of text, followed by the error if there
  * is one. A pino logger gets that error as `err`. If the error holds URLs, headers or other objects, it is a copy without them.
+ *
+ * The text describes the error and its causes in up to 1,000 characters. For an error of NestJS, class-validator, Ajv, Joi, Yup,
+ * Zod or Valibot, it lists up to 20 invalid fields. A custom message of class-validator can quote the value, so it is replaced by
+ * the names of the field and the rule. NestJS's `ValidationPipe` drops those names, unless you set its `exceptionFactory` to
+ * `(errors) => new BadRequestException(errors)`.
  */
 export interface ClientLogger {
   /** Receives problems that the client works around, such as a failed handler call. */

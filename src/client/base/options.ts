@@ -56,7 +56,10 @@ export interface ClusterOptions {
   readonly pushMetrics?: boolean;
   /** Whether producers and consumers create spans if the application has OpenTelemetry. Default true. */
   readonly tracing?: boolean;
-  /** Where the client logs, such as `console` or a pino logger. Default: warnings go to `process.emitWarning`. */
+  /**
+   * Where the client logs, such as `console` or a pino logger. Default: warnings go to `process.emitWarning`. The first warning
+   * of an outage takes 6 to 12 seconds, and longer if you raise `maxWaitMs`, `heartbeatIntervalMs` or `autoCommitIntervalMs`.
+   */
   readonly logger?: ClientLogger;
 }
 

@@ -82,7 +82,8 @@ export interface ConsumerOptions extends FetchSettings {
    * With `'end'`, iteration stops once every partition reaches the end offset it had when it was assigned, and a
    * missing topic is an error. With `read_committed`, the consumer first waits up to five seconds for open transactions.
    * If one remains, iteration stops before it and rejects with OPEN_TRANSACTION, or only warns if you set `isolation`.
-   * Default `'forever'`.
+   * A start offset beyond the end of the log follows `offsetReset`, or yields no records if neither that nor `groupId` is set.
+   * Once a partition has delivered records, a `seek` past its end finishes it. Default `'forever'`.
    */
   readonly until?: 'end' | 'forever';
   /**

@@ -1,4 +1,4 @@
-/** The entry point `sluice/kafkajs`: the API of kafkajs on top of this client. docs/reference/kafkajs-reference.md lists the differences. */
+/** The entry point `sluice/kafkajs`: the API of kafkajs on top of this client. docs/guides/kafkajs.md lists the differences. */
 import '../../common/base/process/require-node.ts';
 import { recognizeCopies } from '../../common/base/recognize-copies.ts';
 import { Kafka } from './kafka.ts';

@@ -190,7 +190,8 @@ export class Client implements AsyncDisposable {
    * transactions finish. It then flushes, commits offsets, leaves all groups and disconnects.
    *
    * If `timeoutMs` expires, the client disconnects regardless: unacknowledged records fail with DELIVERY_TIMED_OUT, and
-   * no further offsets are committed. A handler may call `close`, but must not await it.
+   * no further offsets are committed. A handler may call `close`, but must not await it. A second call waits for the
+   * first, and can shorten its timeout.
    */
   async close(options?: ClientCloseOptions): Promise<void> {
     await this.#shutdown.close(checked('options', options, closeOptions)?.timeoutMs ?? undefined);

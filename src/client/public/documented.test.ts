@@ -1,4 +1,4 @@
-/** docs/reference/client-reference.md lists all error codes, events and options of the client. */
+/** The manual lists all error codes, events and options of the client. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { projectRoot } from '../../../test/harness/system/paths.ts';
 
-const docs = readFileSync(join(projectRoot, 'docs', 'reference', 'client-reference.md'), 'utf8');
+const readPage = (page: string): string => readFileSync(join(projectRoot, 'docs', page), 'utf8');
 const folder = join(projectRoot, 'src', 'client');
 /** The admin also raises Kafka's codes itself, which the page does not list. */
 const OTHER_FOLDERS = /^(queue.)?admin/;
@@ -22,6 +22,7 @@ function found(pattern: RegExp): string[] {
 }
 
 test('every error code of the client is documented', () => {
+  const docs = readPage('runbooks/client-errors.md');
   const codes = found(/(?:new SluiceError|misused|failed|#error)\(\s*'([A-Z_]+)'/g);
   assert.ok(codes.length > 20, String(codes));
   assert.deepEqual(
@@ -31,6 +32,7 @@ test('every error code of the client is documented', () => {
 });
 
 test('every event is documented', () => {
+  const docs = readPage('guides/clients.md');
   const events = found(/channel\('(sluice:[a-z:-]+)'\)/g);
   assert.ok(events.length >= 9, String(events));
   const isDocumented = (event: string): boolean =>
@@ -41,8 +43,16 @@ test('every event is documented', () => {
   );
 });
 
-for (const type of ['ClusterOptions', 'ProducerOptions', 'ConsumerOptions', 'FetchSettings']) {
+const PAGES_OF_OPTIONS = {
+  ClusterOptions: 'guides/clients.md',
+  ProducerOptions: 'guides/producer.md',
+  ConsumerOptions: 'guides/consumer.md',
+  FetchSettings: 'guides/consumer.md',
+};
+
+for (const [type, page] of Object.entries(PAGES_OF_OPTIONS)) {
   test(`every option of ${type} is documented`, () => {
+    const docs = readPage(page);
     const bodies = found(new RegExp(`^export interface ${type} (.*?)^\\}`, 'gms'));
     assert.equal(bodies.length, 1);
     const names = bodies[0]!.match(/(?<=^ {2}readonly )\w+(?=\?:)/gm) ?? assert.fail('no option was found');

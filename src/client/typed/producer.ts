@@ -363,7 +363,8 @@ export class Producer<K, V> implements AsyncDisposable {
   /**
    * Processes records exactly once until the consumer is closed. Calls `handle` for each batch, in a transaction that
    * also commits the batch's offsets. Prefetched batches share a transaction. If it aborts, its batches are
-   * redelivered, possibly to another member. Requires `autoCommit: false` on the consumer.
+   * redelivered, possibly to another member. Requires `autoCommit: false` on the consumer. Unlike those of `batches()`,
+   * the batches are as small as their producer wrote them, so keep the fixed cost of a call low.
    *
    * Rejects with the error thrown by `handle`, with PRODUCER_FENCED, or if transactions keep failing. Calling `process`
    * again resumes from the failed batch.

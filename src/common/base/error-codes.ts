@@ -144,7 +144,7 @@ export const ErrorCode = {
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 export type ErrorName = keyof typeof ErrorCode;
 
-/** Client error codes, documented in docs/reference/client-reference.md. */
+/** Client error codes, documented in docs/runbooks/client-errors.md. */
 export type ClientErrorCode =
   | 'ABORTED'
   | 'AUTHENTICATION_FAILED'

@@ -1,4 +1,4 @@
-/** The known differences. Each is a row of the table in docs/reference/kafkajs-reference.md. */
+/** The known differences. Each is a row of the table in docs/guides/kafkajs.md. */
 export interface Observation {
   readonly title: string;
   readonly kafkajs: unknown;

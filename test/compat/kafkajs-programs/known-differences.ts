@@ -1,4 +1,4 @@
-/** The differences that a program may show, each only if its cause is in the runs. Each is a row of docs/reference/kafkajs-reference.md. */
+/** The differences that a program may show, each only if its cause is in the runs. Each is a row of docs/guides/kafkajs.md. */
 import type { Action } from '../../simulation/programs/program.ts';
 import type { Difference, Runs } from './compare-runs.ts';
 import { type Run, unhandledRecords, visibleRecords } from './play-program.ts';

@@ -1,4 +1,4 @@
-/** The loop of docs/reference/client-reference.md that commits in chunks, run verbatim as a child process. */
+/** The loop of docs/guides/consumer.md that commits in chunks, run verbatim as a child process. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,7 +18,7 @@ test('on SIGTERM, the loop commits exactly the records that it has stored', asyn
   symlinkSync(builtPath('..'), join(cwd, 'node_modules', 'sluice'), 'dir');
   writeFileSync(
     join(cwd, 'archive.mjs'),
-    blocksOf('reference/client-reference.md', 'Commit the last chunk of a loop', 'js service')[0]!,
+    blocksOf('guides/consumer.md', 'Commit the last chunk of a loop', 'js service')[0]!,
   );
   await using cluster = await startCluster({ topics: ['orders'] });
   const values = Array.from({ length: 250 }, (_, index) => String(index));

@@ -1,4 +1,4 @@
-/** The commands and the program of docs/guides/repairing-dead-letters.md, run verbatim on a secured cluster with the documented ACLs. */
+/** The commands and the program of docs/guides/dead-letters.md, run verbatim on a secured cluster with the documented ACLs. */
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { builtPath } from '../../harness/system/paths.ts';
 import { runProgram } from '../../harness/system/program.ts';
 
-const PAGE = 'guides/repairing-dead-letters.md';
+const PAGE = 'guides/dead-letters.md';
 const LONG = 'x'.repeat(2000);
 
 test("an operator finds a consumer's dead letters, and repairs only that group", {

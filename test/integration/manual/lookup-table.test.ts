@@ -1,4 +1,4 @@
-/** The lookup table of docs/guides/clients.md, run verbatim as a child process. */
+/** The lookup table of docs/guides/consumer.md, run verbatim as a child process. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,7 +13,7 @@ import { blocksOf } from '../../harness/manual/blocks.ts';
 import { builtPath } from '../../harness/system/paths.ts';
 import { endWithThisProcess } from '../../harness/system/program.ts';
 
-const RECIPE = blocksOf('guides/clients.md', 'Load a compacted topic into a lookup table', 'js service')[0]!;
+const RECIPE = blocksOf('guides/consumer.md', 'Load a compacted topic into a lookup table', 'js service')[0]!;
 /** Prints the table for each line of input. It goes first, because the recipe never ends. */
 const PROBE = "process.stdin.on('data', () => console.log(JSON.stringify([...customers].sort())));\n";
 

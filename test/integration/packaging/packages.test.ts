@@ -352,13 +352,7 @@ test('a scope applies to all three package names, and the kafkajs replacement ha
   assert.match(read('full/README.md'), /^npm install -g @acme\/sluice /m);
   assert.match(read('client/README.md'), /^npm install @acme\/sluice-client$/m);
   assert.match(read('kafkajs/README.md'), /"kafkajs": "npm:@acme\/sluice-kafkajs@\^2\.2\.4"/);
-  for (const page of [
-    'README.md',
-    'docs/guides/clients.md',
-    'docs/reference/client-reference.md',
-    'docs/guides/kafkajs.md',
-    'docs/guides/queues.md',
-  ])
+  for (const page of ['README.md', 'docs/guides/clients.md', 'docs/guides/kafkajs.md', 'docs/guides/queues.md'])
     assert.doesNotMatch(
       read(`full/${page}`),
       /not published yet|(package|from|instead of) `sluice`|`sluice-\w+`/,

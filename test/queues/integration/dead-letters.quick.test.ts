@@ -221,7 +221,7 @@ describe('dead letters', { concurrency: 8, timeout: 60_000 }, () => {
     const stop = new AbortController();
     const stopped = admin.redriveDeadLetters({ group: 'emails', signal: stop.signal, onProgress: () => stop.abort() });
     await assert.rejects(stopped, { code: 'ABORTED' });
-    const page = readFileSync(join(projectRoot, 'docs', 'reference', 'dead-letters.md'), 'utf8');
+    const page = readFileSync(join(projectRoot, 'docs', 'guides', 'dead-letters.md'), 'utf8');
     const recipe = /^const \{ sent, skipped \} = .*$/m.exec(page)![0];
     const runRecipe = new Function('client', `return (async () => { ${recipe} return [sent, skipped]; })()`);
     assert.deepEqual(await runRecipe(client), [249, []]);

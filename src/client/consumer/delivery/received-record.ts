@@ -32,6 +32,7 @@ const MAX_EAGER_BYTES = 512;
 /**
  * A record that a consumer read. If its key or value cannot be deserialized, access to `key` or `value` throws
  * DESERIALIZATION_FAILED. The bytes are in `rawKey` and `rawValue`, and the consumer can continue with the next record.
+ * A copy such as `{ ...record }` has no `header`, `rawKey` or `rawValue`.
  */
 export class ReceivedRecord<K, V> {
   readonly topic: string;

@@ -11,7 +11,7 @@ import type { Findings } from './findings.ts';
 
 const CHECK = 'pending-dead-letters';
 const REMEDY =
-  'Fix the cause, then redrive, repair or skip them as docs/guides/repairing-dead-letters.md describes. This command lists them with their errors.';
+  'Fix the cause, then redrive, repair or skip them as docs/guides/dead-letters.md describes. This command lists them with their errors.';
 
 /** `brokers` lists the reachable brokers. A group that was deleted can still have dead letters. */
 export async function checkPendingDeadLetters(
