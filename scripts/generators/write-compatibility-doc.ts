@@ -73,12 +73,12 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
   waits for an fsync by default, so a power failure loses acknowledged records. An explicit \`flush.messages\` or
   \`log.flush.interval.messages\` [opts out](../guides/deployment.md#power-failures-and-fsync).
 - **New topics are replicated by default.** Unless \`default.replication.factor\` is set, a topic gets
-  [one replica per broker, up to three](cluster-behavior.md#replication-factor-of-new-topics). Kafka gives it one replica.
+  [one replica per broker, up to three](guarantees.md#replication-factor-of-new-topics). Kafka gives it one replica.
 - **A partition with three or more replicas needs two in sync by default.** Kafka's default is 1. Unlike in Kafka, a replica that is being
-  added [does not raise the minimum](cluster-behavior.md#minimum-in-sync-replicas) until it has caught up.
+  added [does not raise the minimum](guarantees.md#minimum-in-sync-replicas) until it has caught up.
 - **Share groups skip aborted records,** because \`share.isolation.level\` defaults to \`read_committed\`. Kafka's default is
   \`read_uncommitted\`.
-- **Records that have already expired when they arrive** are [kept for \`retention.ms\` from their arrival](cluster-behavior.md#retention-timestamps-and-clock-changes).
+- **Records that have already expired when they arrive** are [kept for \`retention.ms\` from their arrival](../guides/retention.md#retention-timestamps-and-clock-changes).
   Kafka acknowledges them and deletes them at its next retention check.
 - **Committed offsets last as long as their topic,** unless you set \`offsets.retention.minutes\` or the broker
   [runs short of memory](limits.md#stale-offsets). Kafka expires them after seven days, and DescribeConfigs still shows that default.
@@ -94,12 +94,12 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
   commit them. Lag, record ages, job times and the console's consumer group pages use rounded values. The broker rejects
   batches with a producer ID above 2^53, which no broker ever assigns.
 - **Internal topics** are created with fewer replicas than configured if the cluster has too few brokers. Sluice
-  [adds the missing replicas](cluster-behavior.md#replication-factor-of-internal-topics) when more brokers join. Internal topics are also
-  [protected](cluster-behavior.md#internal-topics) against deletion, retention and certain config changes.
+  [adds the missing replicas](../runbooks/operations.md#replication-factor-of-internal-topics) when more brokers join. Internal topics are also
+  [protected](../runbooks/operations.md#internal-topics) against deletion, retention and certain config changes.
 - **A leader whose disk is full** can remove itself from the in-sync replica set (ISR) if enough other replicas are in
   sync. Another replica then takes over as leader.
 - **After an unclean shutdown,** the last in-sync replica
-  [hands leadership to a replica that has more records](cluster-behavior.md#data-loss-after-a-crash-or-power-failure). Kafka truncates the longer
+  [hands leadership to a replica that has more records](guarantees.md#data-loss-after-a-crash-or-power-failure). Kafka truncates the longer
   replica instead.
 - **A reassignment that replaces one still in progress** removes the replicas that the first reassignment was adding,
   unless no other replica is in sync. Canceling the second reassignment restores the replica set from before both
@@ -108,8 +108,8 @@ const BEHAVIOUR = `- **Default settings** match Kafka's, with a few exceptions. 
 - **Consumer groups (KIP-848):** A new subscription pattern bumps the group epoch even if it matches no topics. Without
   the epoch bump, the member's old topics would remain in its target assignment.
 - **A killed broker** is fenced as soon as its connections close, rather than after the session timeout. See
-  [broker failures](cluster-behavior.md#what-happens-when-a-broker-fails).
-- **A killed consumer** is [removed from its group within seconds](cluster-behavior.md#what-happens-when-a-consumer-crashes), rather than
+  [broker failures](guarantees.md#what-happens-when-a-broker-fails).
+- **A killed consumer** is [removed from its group within seconds](guarantees.md#what-happens-when-a-consumer-crashes), rather than
   after the session timeout. \`sluice.group.disconnect.detection.enable=false\` restores Kafka's behavior.
 - **If every broker is fenced,** Metadata responses list all registered brokers instead of none, because librdkafka may
   never reconnect after receiving an empty broker list.

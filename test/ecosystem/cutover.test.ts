@@ -1,6 +1,6 @@
 /**
- * Follows docs/runbooks/trial-migration.md and the cut-over of docs/guides/mirroring.md word for word, from Apache Kafka to three
- * secured brokers; only the address of the source differs.
+ * Follows the trial of docs/runbooks/migration.md and the cut-over of docs/guides/mirroring.md word for word, from
+ * Apache Kafka to three secured brokers; only the address of the source differs.
  * Connect copies a file to a topic, Streams counts its words, and Connect writes the counts to a file.
  * The file grows all the time. In the end, each line and each count must exist exactly once.
  */
@@ -41,7 +41,7 @@ const ONE_BROKER = {
 
 /** Of the section whose heading begins like this. */
 function blockOfStep(step: string, mark: 'sh' | 'text', at = 0): string {
-  const blocks = findBlocks(['guides/mirroring.md', 'runbooks/trial-migration.md'], mark);
+  const blocks = findBlocks(['guides/mirroring.md', 'runbooks/migration.md'], mark);
   return blocks.filter(({ headings }) => headings.at(-1)!.startsWith(step))[at]!.code;
 }
 

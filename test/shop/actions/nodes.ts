@@ -81,7 +81,7 @@ export const NODE_ACTIONS: readonly Action[] = [
         (await site.partitions()).find(({ topic, partition }) => topic === offsets.topic && partition === 0)!.replicas;
       assert.deepEqual(await replicas(), others);
       assert.doesNotMatch((await site.attempt('doctor')).stdout, /stray log[^s]|stray logs? with \d/);
-      const [remedy] = blocksOf('reference/cluster-behavior.md', 'Replication factor of internal topics');
+      const [remedy] = blocksOf('runbooks/operations.md', 'Replication factor of internal topics');
       await site.sluice(remedy!.trim().replace('sluice ', ''));
       await eventually(async () => assert.equal((await replicas()).length, 3));
       await site.settle();
