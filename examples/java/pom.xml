@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Install sluice-junit as described in docs/guides/testing.md, and run: mvn test -->
+<!-- Install sluice-junit as described in docs/guides/pytest-and-junit.md, and run: mvn test -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>com.example</groupId>

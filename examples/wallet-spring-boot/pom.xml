@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  Install sluice-junit as described in docs/guides/testing.md.
+  Install sluice-junit as described in docs/guides/pytest-and-junit.md.
   Set PGHOST, PGPORT, PGUSER and PGPASSWORD. "mvn test" finds the lost update, and "WALLET=fixed mvn test" passes.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">

@@ -27,8 +27,8 @@ const COPIES: readonly (readonly [path: string, pattern: RegExp])[] = [
   ['docs/runbooks/troubleshooting.md', TARBALL],
   ['docs/guides/kafkajs.md', PACKAGE_DESCRIPTION],
   ['docs/runbooks/operations.md', BROKER_ROW],
-  ['docs/guides/testing.md', MAVEN_VERSION],
-  ['docs/guides/testing.md', GRADLE_VERSION],
+  ['docs/guides/pytest-and-junit.md', MAVEN_VERSION],
+  ['docs/guides/pytest-and-junit.md', GRADLE_VERSION],
   ...MAVEN_PROJECTS.map((project) => [`${project}/pom.xml`, MAVEN_VERSION] as const),
 ];
 

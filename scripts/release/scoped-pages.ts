@@ -123,8 +123,8 @@ function imageAndWheelPassages(image: string): Passage[] {
   return [
     [INSTALL, /In a clone: .*\.whl`/, '`pip install pytest-sluice`'],
     [INSTALL, /In a clone: `docker build.*`/, `\`docker pull ${image}\``],
-    ['docs/guides/testing.md', /can be packaged as a Python wheel/, 'is available as a Python wheel'],
-    ['docs/guides/testing.md', /npm run archive -- --wheel.*\npip install .*/, 'pip install pytest-sluice'],
+    ['docs/guides/pytest-and-junit.md', /can be packaged as a Python wheel/, 'is available as a Python wheel'],
+    ['docs/guides/pytest-and-junit.md', /npm run archive -- --wheel.*\npip install .*/, 'pip install pytest-sluice'],
     [
       'docs/guides/containers.md',
       /The\simage has not been published.*?docker build[^\n]*/s,

@@ -137,7 +137,7 @@ test('the wheel', async (context) => {
 
 /** Follows the guide. The tests have built already, and others use that build. */
 async function install(wheels: string): Promise<void> {
-  const [build, installFile] = blocksOf('guides/testing.md', 'Python')[0]!.split('\n');
+  const [build, installFile] = blocksOf('guides/pytest-and-junit.md', 'Python')[0]!.split('\n');
   const flag = /^npm run archive -- (\S+)/.exec(build!)![1]!;
   const options = { workingDirectory: home, timeoutMs: TIMEOUT_MS };
   await runSuccessfully(

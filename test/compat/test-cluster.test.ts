@@ -54,7 +54,7 @@ let installation: Promise<unknown> | undefined;
 
 /** Follows the guide. The tests have built already, and others use that build. */
 function installExtension(): Promise<unknown> {
-  const [, flag] = /^npm run archive -- (\S+)/.exec(blocksOf('guides/testing.md', 'Java')[0]!)!;
+  const [, flag] = /^npm run archive -- (\S+)/.exec(blocksOf('guides/pytest-and-junit.md', 'Java')[0]!)!;
   const script = codePath('scripts/release/build-archive.ts');
   installation ??= runSuccessfully(process.execPath, [script, flag!, ...NODE_LICENSE_FLAGS], {
     timeoutMs: BUILD_TIMEOUT_MS,
@@ -222,7 +222,7 @@ test('the Gradle snippet in the guide adds the extension and its broker to the t
   const print = 'println(configurations.getByName("testRuntimeClasspath").asPath)';
   await installExtension();
   for (const file of ['build.gradle.kts', 'build.gradle']) {
-    const script = ['plugins { id("java") }', ...blocksOf('guides/testing.md', 'Java', 'kotlin'), print].join('\n');
+    const script = ['plugins { id("java") }', ...blocksOf('guides/pytest-and-junit.md', 'Java', 'kotlin'), print].join('\n');
     const args = ['--offline', '--no-daemon', '--gradle-user-home', 'home', 'help'];
     const { stdout } = await runSuccessfully(gradle, args, project(context, 'java', { [file]: script }));
     assert.match(String(stdout), /sluice-junit-[^/]+\.jar.*sluice-platform-[^/]+\.jar/);
@@ -263,7 +263,7 @@ test('a search finds the lost update of the Spring Boot example, and passes its 
 
 test('the command in the guide starts three brokers for a script', async (context) => {
   const options = project(context, 'go', { 'run-tests': '#!/bin/sh\necho "$SLUICE_BROKERS"' });
-  const { stdout } = await runSuccessfully('sh', ['-c', blocksOf('guides/testing.md', 'Any language')[0]!], options);
+  const { stdout } = await runSuccessfully('sh', ['-c', blocksOf('guides/pytest-and-junit.md', 'Any language')[0]!], options);
   assert.match(String(stdout), /^(127\.0\.0\.1:\d+[,\n]){3}$/);
 });
 
@@ -280,7 +280,7 @@ test('the Python and Java code in the guide matches the examples', () => {
   ]
     .map((path) => readFileSync(join(EXAMPLES, path), 'utf8'))
     .join('');
-  const pages = ['guides/testing.md', 'reference/testing-reference.md'];
+  const pages = ['guides/pytest-and-junit.md', 'guides/explore.md'];
   for (const { code } of findBlocks(pages, /^(python|ini|java|xml)$/)) assert.ok(example.includes(code), code);
 });
 

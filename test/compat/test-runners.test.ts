@@ -1,4 +1,4 @@
-/** The tests of docs/guides/testing.md and its reference in Vitest, Jest and node:test, and examples/billing, in a project that has installed the package. */
+/** The tests of docs/guides/testing.md in Vitest, Jest and node:test, and examples/billing, in a project that has installed the package. */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -18,7 +18,7 @@ const TOOLS = [
 ];
 const missing = TOOLS.find(([, path]) => !existsSync(path));
 const project = makeTemporaryDirectory('sluice-runners');
-const GUIDE = ['guides/testing.md', 'reference/testing-reference.md'];
+const GUIDE = ['guides/testing.md'];
 
 /** Leaves a group with lag, and a running consumer. */
 const LEAVE_TRACES = `

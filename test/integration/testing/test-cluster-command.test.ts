@@ -46,7 +46,7 @@ test('the command gets its arguments and standard input, and its exit code is re
 });
 
 test('the curl command in the manual moves a leader, and prints the new one', async () => {
-  const [curl] = blocksOf('reference/testing-reference.md', 'HTTP control API');
+  const [curl] = blocksOf('guides/pytest-and-junit.md', 'HTTP control API');
   const twice = `${curl} && echo && ${curl}`;
   const { code, stdout, stderr } = await start(['--brokers', '2', '--topic', 'orders', '--', 'sh', '-c', twice]).result;
   assert.equal(code, 0, stderr);
