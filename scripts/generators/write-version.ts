@@ -21,7 +21,7 @@ const MAVEN_PROJECTS = [
 const COPIES: readonly (readonly [path: string, pattern: RegExp])[] = [
   ['src/common/base/version.ts', /(?<= = ').*(?=')/],
   ['deploy/helm/Chart.yaml', /(?<=^(?:version|appVersion): ).*/gm],
-  ['docs/guides/install.md', TARBALL],
+  ['docs/guides/getting-started.md', TARBALL],
   ['docs/guides/clients.md', TARBALL],
   ['docs/guides/deployment.md', TARBALL],
   ['docs/runbooks/troubleshooting.md', TARBALL],

@@ -15,7 +15,7 @@ export interface Publication {
 
 type Passage = readonly [page: string, pattern: RegExp, replacement: string];
 
-const INSTALL = 'docs/guides/install.md';
+const INSTALL = 'docs/guides/getting-started.md';
 
 /** `sluice` alone is the command, except in an installed path, in an import, after "package", and in a link to the entry point. */
 const PACKAGE_NAMES = [
@@ -121,7 +121,6 @@ Without the override, a dependency that pins exactly \`2.2.4\` gets KafkaJS itse
 
 function imageAndWheelPassages(image: string): Passage[] {
   return [
-    [INSTALL, /In a clone: .*\.whl`/, '`pip install pytest-sluice`'],
     [INSTALL, /In a clone: `docker build.*`/, `\`docker pull ${image}\``],
     ['docs/guides/pytest-and-junit.md', /can be packaged as a Python wheel/, 'is available as a Python wheel'],
     ['docs/guides/pytest-and-junit.md', /npm run archive -- --wheel.*\npip install .*/, 'pip install pytest-sluice'],

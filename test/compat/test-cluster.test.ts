@@ -18,6 +18,7 @@ import { checkRunsWithoutLibatomic } from './minimal-root.ts';
 import { NODE_LICENSE_FLAGS } from './node-license.ts';
 import { PRELOADS, REJECTED_FLAG, UNKNOWN_FLAG } from './node-preloads.ts';
 
+const GUIDE = 'guides/pytest-and-junit.md';
 const EXAMPLES = join(projectRoot, 'examples');
 const BUILD_TIMEOUT_MS = 300_000;
 /** The password needs escapes in a JAAS entry and in a properties file. */
@@ -54,7 +55,7 @@ let installation: Promise<unknown> | undefined;
 
 /** Follows the guide. The tests have built already, and others use that build. */
 function installExtension(): Promise<unknown> {
-  const [, flag] = /^npm run archive -- (\S+)/.exec(blocksOf('guides/pytest-and-junit.md', 'Java')[0]!)!;
+  const [, flag] = /^npm run archive -- (\S+)/.exec(blocksOf(GUIDE, 'Java')[0]!)!;
   const script = codePath('scripts/release/build-archive.ts');
   installation ??= runSuccessfully(process.execPath, [script, flag!, ...NODE_LICENSE_FLAGS], {
     timeoutMs: BUILD_TIMEOUT_MS,
@@ -222,7 +223,7 @@ test('the Gradle snippet in the guide adds the extension and its broker to the t
   const print = 'println(configurations.getByName("testRuntimeClasspath").asPath)';
   await installExtension();
   for (const file of ['build.gradle.kts', 'build.gradle']) {
-    const script = ['plugins { id("java") }', ...blocksOf('guides/pytest-and-junit.md', 'Java', 'kotlin'), print].join('\n');
+    const script = ['plugins { id("java") }', ...blocksOf(GUIDE, 'Java', 'kotlin'), print].join('\n');
     const args = ['--offline', '--no-daemon', '--gradle-user-home', 'home', 'help'];
     const { stdout } = await runSuccessfully(gradle, args, project(context, 'java', { [file]: script }));
     assert.match(String(stdout), /sluice-junit-[^/]+\.jar.*sluice-platform-[^/]+\.jar/);
@@ -263,7 +264,7 @@ test('a search finds the lost update of the Spring Boot example, and passes its 
 
 test('the command in the guide starts three brokers for a script', async (context) => {
   const options = project(context, 'go', { 'run-tests': '#!/bin/sh\necho "$SLUICE_BROKERS"' });
-  const { stdout } = await runSuccessfully('sh', ['-c', blocksOf('guides/pytest-and-junit.md', 'Any language')[0]!], options);
+  const { stdout } = await runSuccessfully('sh', ['-c', blocksOf(GUIDE, 'Any language')[0]!], options);
   assert.match(String(stdout), /^(127\.0\.0\.1:\d+[,\n]){3}$/);
 });
 
@@ -280,7 +281,7 @@ test('the Python and Java code in the guide matches the examples', () => {
   ]
     .map((path) => readFileSync(join(EXAMPLES, path), 'utf8'))
     .join('');
-  const pages = ['guides/pytest-and-junit.md', 'guides/explore.md'];
+  const pages = [GUIDE, 'guides/explore.md'];
   for (const { code } of findBlocks(pages, /^(python|ini|java|xml)$/)) assert.ok(example.includes(code), code);
 });
 

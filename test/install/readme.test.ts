@@ -16,7 +16,7 @@ import { blocksOf, findBlocks } from '../harness/manual/blocks.ts';
 import { projectRoot } from '../harness/system/paths.ts';
 import { freshClone, timeout } from './fresh-clone.ts';
 
-const INSTALL_GUIDE = readFileSync(join(projectRoot, 'docs/guides/install.md'), 'utf8');
+const INSTALL_GUIDE = readFileSync(join(projectRoot, 'docs/guides/getting-started.md'), 'utf8');
 const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
 
 test('npm start runs the demo, and its console charts show the activity', { timeout }, async (context) => {
@@ -75,7 +75,7 @@ test('the package installs from a git URL', { timeout }, async (context) => {
   const { folder, clone, run } = await freshClone(context);
   const project = join(folder, 'project');
   mkdirSync(project);
-  const [install] = blocksOf('guides/install.md', 'Install from a git URL');
+  const [install] = blocksOf('guides/getting-started.md', 'Install from a git URL');
   await run(`npm init --yes && ${install!.replace('GIT_URL', `git+file://${clone}`)}`, project);
   rmSync(clone, { recursive: true });
   await smokeTest(project, version, { full: packageNames().full });
