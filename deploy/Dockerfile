@@ -1,5 +1,5 @@
 # In the root of the repository: docker build -f deploy/Dockerfile -t sluice .
-# docs/reference/container-reference.md describes the variables and the mounted files.
+# docs/guides/containers.md describes the variables and the mounted files.
 
 FROM node:26-slim AS build
 WORKDIR /source

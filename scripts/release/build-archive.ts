@@ -3,6 +3,9 @@
  * platform. The build's code cache matches that Node version. With --wheel, packs the same files and the pytest plugin
  * into a Python wheel. With --maven, installs them and the JUnit extension in the local Maven repository.
  *
+ * If the running Node needs shared libraries or has no license file, downloads the official release instead, from nodejs.org or
+ * NODEJS_ORG_MIRROR. --node-license avoids that download if only the license is missing.
+ *
  * usage: npm run archive [-- --wheel | --maven] [--out DIRECTORY] [--node-license FILE]
  */
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

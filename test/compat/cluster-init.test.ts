@@ -1,4 +1,4 @@
-/** Follows "Set up a new secure cluster" in docs/guides/security.md, and compares what the commands print. */
+/** Follows "Set up a secure cluster" in docs/guides/deployment.md on one machine, and compares what the commands print. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -15,15 +15,17 @@ import { NodeProcesses } from '../harness/sluice/node-processes.ts';
 import { SluiceCommand } from '../harness/sluice/sluice-command.ts';
 import { unusedConsecutivePorts } from '../harness/system/ports.ts';
 
-const PAGE = 'guides/security.md';
-const stepOf = (heading: string): ShownCommand[] => commandsOf(blocksOf(PAGE, heading, 'console fragment')[0]!);
+const PAGE = 'guides/deployment.md';
+const SECURITY_PAGE = 'guides/security.md';
+const stepOf = (heading: string, page = PAGE): ShownCommand[] =>
+  commandsOf(blocksOf(page, heading, 'console fragment')[0]!);
 const [INIT] = stepOf('1. Generate the configuration and certificates');
-const [START] = blocksOf(PAGE, '2. Start the nodes');
+const [START] = blocksOf(PAGE, 'Try a secure cluster on one machine');
 const LOG_IN = stepOf('3. Connect as the administrator');
 const CREATE_USER = stepOf('4. Create a user for each application');
-const [CREATE_PROFILE, ...TRY_USER] = stepOf('5. Test the new user');
+const [CREATE_PROFILE, ...TRY_USER] = stepOf("Test a user's permissions", SECURITY_PAGE);
 const [RENEW] = blocksOf('runbooks/security-operations.md', 'Renew a certificate');
-const [PROPERTIES] = blocksOf(PAGE, 'Configure clients for TLS and SASL', 'properties');
+const [PROPERTIES] = blocksOf(SECURITY_PAGE, 'Configure clients for TLS and SASL', 'properties');
 const PASSWORD = /(?<=^billing +SCRAM-SHA-256 +)\S+$/m;
 const hasIpv6 = Object.values(networkInterfaces()).some((each) => each?.some(({ address }) => address === '::1'));
 

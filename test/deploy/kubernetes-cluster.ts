@@ -66,10 +66,10 @@ export class Kubernetes {
     return this.#pods.find(({ metadata }) => metadata.name === name);
   }
 
-  /** Runs the commands under a heading of the Kubernetes guide or its runbook, and returns their output. */
+  /** Runs the commands under a heading of the Kubernetes guide, and returns their output. */
   async follow(heading: string, beforeLine?: (line: string) => Promise<void>): Promise<string> {
     let output = '';
-    const blocks = findBlocks(['guides/kubernetes.md', 'runbooks/kubernetes-rollouts.md'], 'sh', heading);
+    const blocks = findBlocks(['guides/kubernetes.md'], 'sh', heading);
     for (const line of blocks.flatMap(({ code }) => code.trimEnd().split('\n'))) {
       await beforeLine?.(line);
       output += await this.run(line);

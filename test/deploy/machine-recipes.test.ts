@@ -1,42 +1,14 @@
-/**
- * Follows docs/guides/deployment.md on a machine without Node: the archive, the unit, an upgrade, and several brokers. The machine is
- * this sandbox with overlays on the directories that change. Shell functions stand in for systemd.
- */
+/** Follows docs/guides/deployment.md on a machine without Node: the archive, the unit, an upgrade, and several brokers. */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-directory.ts';
 import { blocksOf } from '../harness/manual/blocks.ts';
-import { codePath, projectRoot } from '../harness/system/paths.ts';
-import { runSuccessfully } from '../harness/system/program.ts';
-import { insideSandbox } from '../harness/system/sandbox.ts';
+import { projectRoot } from '../harness/system/paths.ts';
+import { buildArchive, hasUsers, onMachine, skip } from './machine.ts';
 
-/** In a namespace of users there is only one user. */
-const hasUsers = insideSandbox() && /\b4294967295$/m.test(readFileSync('/proc/self/uid_map', 'utf8'));
-const skip = !hasUsers && process.env['CI'] !== 'true' && 'creating a user needs a sandbox of root';
 const blocks = (heading: string, language?: string) => blocksOf('guides/deployment.md', heading, language);
-
-const MACHINE = `
-mkdir layers; mount -t tmpfs none layers
-for folder in /etc /opt /usr/local /var; do
-  mkdir -p layers$folder/upper layers$folder/work
-  mount -t overlay none -o lowerdir=$folder,upperdir=layers$folder/upper,workdir=layers$folder/work $folder
-done
-ip address add 10.0.0.1/32 dev lo
-export PATH=/usr/local/bin:/usr/bin:/usr/sbin:/bin HOME=$PWD
-for node in $(type -ap node); do mount --bind /dev/null $node; done
-if node --version; then exit 1; fi
-
-unit() { sed -n "s/^$1=//p" /etc/systemd/system/sluice.service; }
-stop() { kill $main; wait $main; }
-journalctl() { sluice wait --brokers 10.0.0.1:9092; }
-systemctl() {
-  if [ $1 = daemon-reload ]; then systemd-analyze verify /etc/systemd/system/sluice.service 2>&1 | { ! grep sluice; }; return; fi
-  if [ $1 = restart ]; then stop; fi
-  (cd $(unit WorkingDirectory); exec setpriv --reuid $(unit User) --regid $(unit User) --clear-groups --reset-env $(unit ExecStart)) &
-  main=$!
-}`;
 
 it('the systemd unit keeps the broker running when the OOM killer kills one of its children', () => {
   const unit = readFileSync(join(projectRoot, 'deploy/sluice.service'), 'utf8');
@@ -56,13 +28,12 @@ it('the archive runs without Node installed, under the systemd unit, and across 
     scripts[/^npm run (\S+)/.exec(build!)![1]!],
     'node scripts/build.js && node scripts/release/build-archive.ts',
   );
-  await runSuccessfully(process.execPath, [codePath('scripts/release/build-archive.ts')], {
-    workingDirectory: directory,
-  });
+  await buildArchive(directory);
   const inBackground = (heading: string) => `${blocks(heading)[0]!.replace(/ *#.*/, '')} & main=$!`;
-  const script = `${MACHINE}
+  const script = `ip address add 10.0.0.1/32 dev lo
+journalctl() { sluice wait --brokers 10.0.0.1:9092; }
 ${unpack}
-grep -m 1 'Node.js is licensed' /opt/sluice/node/LICENSE
+grep -Em 1 'Node.js is licensed|A test built this archive' /opt/sluice/node/LICENSE
 ${createUser}
 echo '${blocks('Run a broker as a systemd service', 'properties')[0]}' > /etc/sluice/server.properties
 ${enable}
@@ -84,11 +55,5 @@ unset SLUICE_BROKERS
 ${inBackground('Run a local multi-broker cluster')}
 sluice wait --brokers localhost:9094
 stop`;
-  const options = { workingDirectory: directory };
-  const { stdout } = await runSuccessfully(
-    'unshare',
-    ['--mount', '--pid', '--kill-child', '--mount-proc', 'bash', '-ec', script],
-    options,
-  );
-  assert.match(stdout.toString(), /"orders"[\s\S]*running-\d+[\s\S]*^lamp$/m);
+  assert.match(await onMachine(script, { workingDirectory: directory }), /"orders"[\s\S]*running-\d+[\s\S]*^lamp$/m);
 });

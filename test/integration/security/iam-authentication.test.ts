@@ -16,7 +16,7 @@ import { startTestBroker } from '../../harness/sluice/test-broker.ts';
 const INHERITED = Object.keys(process.env).filter((name) => name.startsWith('AWS_'));
 const NO_KEYS = { ...Object.fromEntries(INHERITED.map((name) => [name, ''])), ...NO_AWS_SETUP };
 const KEYS = { ...NO_KEYS, AWS_ACCESS_KEY_ID: 'VARIABLE', AWS_SECRET_ACCESS_KEY: 'secret', AWS_REGION: 'us-east-2' };
-const DOCUMENTED = blocksOf('reference/security-reference.md', 'Amazon MSK with IAM', 'properties')[0]!;
+const DOCUMENTED = blocksOf('guides/security.md', 'Amazon MSK with IAM', 'properties')[0]!;
 
 const withOptions = (options: string): string => DOCUMENTED.replace('required;', `required ${options};`);
 /** The access key and the region. */

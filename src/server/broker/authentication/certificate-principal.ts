@@ -17,7 +17,7 @@ export function identifyByCertificate(
   if (typeof rules === 'string') {
     throw new SluiceError('INVALID_CONFIG', `ssl.principal.mapping.rules: ${rules}`, {
       remedy:
-        'Use DEFAULT or RULE:pattern/replacement/ with L or U at the end, separated by commas. docs/reference/security-reference.md says what a pattern may contain.',
+        'Use DEFAULT or RULE:pattern/replacement/ with L or U at the end, separated by commas. docs/guides/security.md says what a pattern may contain.',
     });
   }
   return (connection, subject) => {

@@ -54,7 +54,7 @@ export function containerSources(sources: BrokerConfigSources, files: ContainerF
     settings.setDefault('sluice.http.listener', '[::]:8092');
   if (settings.problems.length > 0) {
     throw new SluiceError('INVALID_CONFIG', settings.problems.join('\n'), {
-      remedy: 'Correct the variables named above (docs/reference/container-reference.md).',
+      remedy: 'Correct the variables named above (docs/guides/containers.md).',
     });
   }
   return {

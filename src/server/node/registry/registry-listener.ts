@@ -57,8 +57,7 @@ export async function openRegistryListener(
   if (!isLoopback(address.host) && !requiresAuthentication(staticConfig, endpoint)) {
     logger.warn('Other machines can use the schema registry without authentication', {
       address: formatEndpoint({ host: address.host, port }),
-      remedy:
-        'Let only trusted machines reach this port, or secure it as docs/reference/security-reference.md describes.',
+      remedy: 'Let only trusted machines reach this port, or secure it as docs/guides/security.md describes.',
     });
   }
 }

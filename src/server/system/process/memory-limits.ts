@@ -1,7 +1,7 @@
 /**
  * The memory budget of a broker process: one table that divides the container's memory limit among everything that grows with
  * the load. Each owner enforces its own limit, by backpressure, eviction or more passes. Explicit configs override their limit.
- * docs/reference/limits.md has the same table.
+ * docs/reference/limits.md lists the limits that reject work, and links here for the others.
  */
 import { totalmem } from 'node:os';
 import { SluiceError } from '../../../common/base/errors.ts';

@@ -44,7 +44,7 @@ const INIT_HELP = `
 Creates a subdirectory for each node, one for the administrator and one for the certificate authority. Existing files
 are never overwritten. All listeners use TLS, and access is denied unless an ACL grants it. The first three nodes are
 also controllers. To run several nodes on one machine, repeat the host: port numbers increase by 10 for each additional
-node. See docs/guides/security.md.`;
+node. See docs/guides/deployment.md.`;
 
 function addInitCommand(cluster: Command): void {
   cluster
