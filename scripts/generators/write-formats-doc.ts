@@ -5,25 +5,6 @@
 import { FOREIGN_CONFIGS, SLUICE_STATE, type StateRow } from '../../src/server/state/sluice-state.ts';
 import { table, writeGenerated } from './generated-page.ts';
 
-const VERSIONS: Readonly<Record<StateRow[3], string>> = {
-  '786f72c': '0.1.0',
-  '78167f8': '0.1.0',
-  a6113bd7: '0.1.0',
-  '2df36557': '0.1.0',
-  b27b31ee: '0.1.0',
-  ec63572a: '0.2.0',
-  ef652a76: '0.3.0',
-  '27687cb0': '0.4.0',
-  e35df83c8: '0.5.0',
-  b6e24e7b3: '0.6.0',
-  '055e6e255': '0.7.0',
-  a16edcb4f: '0.8.0',
-  '3288ea703': '0.9.0',
-  c7b9f306a: '0.10.0',
-  // A package ships this page before its commit is known.
-  next: '0.11.0',
-};
-
 type Place = keyof typeof SLUICE_STATE;
 type Section<P extends Place> = {
   readonly title: string;
@@ -40,7 +21,6 @@ page is generated from \`src/server/state/sluice-state.ts\`. To add an entry, se
 | Column | Meaning |
 |---|---|
 | Owner, codec | The module that manages the state, and the encoding that it uses. |
-| Since | The first [release](releasing.md#released-commits) that stores the state. |
 | Copied by | Whether backups, mirrors or both copy the state to another cluster. |
 | Lost | What happens if this state is lost while all other data is intact. |
 | Older | What happens if this state is older than the rest of the data. |
@@ -67,7 +47,7 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
       'sluice-incarnations':
         "Lists the broker's most recent incarnation IDs, one per startup. If the last registered incarnation is not listed, the directory is treated as a stale copy and its replicas must catch up. Without this file, the broker cannot detect a stale copy.",
       'sluice-aborts-checkpoint':
-        'Lists the offset of the last flushed abort marker of each segment, so that a missing or truncated transaction index is detected at startup. An entry can also be a lower offset in the segment, such as the base offset that versions before 0.4.0 write. The file is written together with the recovery points.',
+        'Lists the offset of the last flushed abort marker of each segment, so that a missing or truncated transaction index is detected at startup. An entry can also be a lower offset in the segment, such as the base offset in files from before 0.4.0. The file is written together with the recovery points.',
       'sluice-journal-*':
         'The two files of the [journal](journal.md#files). They exist only while a broker runs, and after a crash. Without them, a power failure loses the latest acknowledged records.',
       '.sluice-reserve':
@@ -92,7 +72,7 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
       '*/sluice-compacted-to-*':
         'Records the offset below which a follower is [rebuilt](replication.md#rebuilding-a-replica) instead of truncated. If the file is lost, the cleaner checkpoint takes its place. A value that is too high causes one needless rebuild.',
       '*/sluice-backfill-*':
-        'The name is `sluice-backfill-OFFSET-FIRST_MS-LAST_MS`. It records when the segment that contains `OFFSET` received its first and last [batch that had already expired](storage.md#retention-of-backfilled-records). If the file is lost, or Kafka or Sluice 0.8.0 runs on the directory, retention uses the timestamps of the records.',
+        'The name is `sluice-backfill-OFFSET-FIRST_MS-LAST_MS`. It records when the segment that contains `OFFSET` received its first and last [batch that had already expired](storage.md#retention-of-backfilled-records). If the file is lost, or Kafka runs on the directory, retention uses the timestamps of the records.',
       '*/sluice-journal-*':
         "The log's [token](journal.md#tokens). Replay applies a journal entry only to a log that has the entry's token.",
       '*/sluice-pruned-*':
@@ -265,7 +245,7 @@ const SECTIONS: { readonly [P in Place]: Section<P> } = {
       '/sluice/commit': "Stores the epoch and offset of the controller's most recent write.",
       '/sluice/features': 'Stores the feature levels that Kafka 3 would reject if they were in `/feature`.',
       '/sluice/carried':
-        "Holds ACLs, users, quotas and delegation tokens written by build 1 of 0.1.0. The controller migrates them to Kafka's standard znodes.",
+        "Holds ACLs, users, quotas and delegation tokens in data from an early build of 0.1.0. Sluice does not write this znode, and the controller migrates its contents to Kafka's standard znodes.",
       'further fields':
         "Sluice adds fields such as incarnation IDs, partition epochs and ACL IDs to Kafka's standard znodes.",
     },
@@ -276,18 +256,15 @@ const code = (name: string): string => (name.includes(' ') ? name : `\`${name}\`
 
 function section(place: Place): string {
   const { title, intro, rows } = SECTIONS[place];
-  const heads = ['Name', 'Content', 'Owner, codec', 'Since', 'Copied by', 'Lost', 'Older', 'Copied', 'Kafka'];
-  const lines = SLUICE_STATE[place].map(
-    ([name, owner, codec, since, copiedBy, lost, older, copied, inKafka]: StateRow) => [
-      code(name),
-      (rows as Record<string, string>)[name]!,
-      `${owner}, ${codec}`,
-      VERSIONS[since],
-      copiedBy,
-      ...[lost, older, copied].map((outcome) => (outcome === 'never' ? '-' : outcome)),
-      inKafka,
-    ],
-  );
+  const heads = ['Name', 'Content', 'Owner, codec', 'Copied by', 'Lost', 'Older', 'Copied', 'Kafka'];
+  const lines = SLUICE_STATE[place].map(([name, owner, codec, copiedBy, lost, older, copied, inKafka]: StateRow) => [
+    code(name),
+    (rows as Record<string, string>)[name]!,
+    `${owner}, ${codec}`,
+    copiedBy,
+    ...[lost, older, copied].map((outcome) => (outcome === 'never' ? '-' : outcome)),
+    inKafka,
+  ]);
   return `## ${title}\n\n${intro === undefined ? '' : `${intro}\n\n`}${table(heads, lines)}`;
 }
 

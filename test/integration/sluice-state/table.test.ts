@@ -89,7 +89,7 @@ it('all Sluice-specific state in a populated node, its bucket and its znodes has
 
 for (const [place, rows] of TABLE) {
   describe(place, () => {
-    for (const [name, , , , , ...outcomes] of rows) {
+    for (const [name, , , , ...outcomes] of rows) {
       for (const [index, accident] of ACCIDENTS.entries()) {
         const expected = outcomes[index] as Outcome;
         const walk = (WALKS[place] as Record<string, readonly Walk[]>)[name]?.[index];
