@@ -34,7 +34,8 @@ export interface Queue<V, R = unknown, Input = V> extends AsyncDisposable {
   get(id: string): Promise<JobInfo<V, R> | undefined>;
   /**
    * Cancels a job. A result of true guarantees that the job will not start; if it is already running, its signal is
-   * aborted. Returns false for an unknown or finished job. Requires a Sluice broker.
+   * aborted. Returns false for an unknown or finished job. Can take a second if a worker has just fetched the job.
+   * Requires a Sluice broker.
    */
   cancel(id: string): Promise<boolean>;
   /**
@@ -162,7 +163,10 @@ export interface QueueOptions<V, Input = V> {
   readonly plainTopic?: boolean;
   /** With false, the queue neither creates topics nor reads or changes configs. Default true. */
   readonly setup?: boolean;
-  /** Options for the producer that adds jobs. `lingerMs` defaults to 0. */
+  /**
+   * Options for the producer that adds jobs. `lingerMs` defaults to 0. For jobs with a custom ID, only the compression,
+   * size and timeout options apply.
+   */
   readonly producer?: Omit<ProducerOptions, 'transactionalId' | 'transactionTimeoutMs' | 'createTopics'>;
 }
 

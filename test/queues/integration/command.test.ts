@@ -196,7 +196,7 @@ describe('queues on three secured brokers', () => {
     await queue.addAll(Array.from({ length: 7 }, (_, index) => ({ value: `mail ${index}` })));
     await expectQueue(client, 'emails', { dead: 7, unfinished: 0 });
     await stop();
-    const linesOf = (heading: string) => blocksOf('reference/queue-reference.md', heading)[0]!.split('\n');
+    const linesOf = (heading: string) => blocksOf('guides/queues.md', heading)[0]!.split('\n');
     const repairs = ['job emails 0-0', 'retry emails 0-0', 'redrive emails'].map((line) => `sluice queues ${line}`);
     const output = (line: string) => sluice.output(line.split(' ').slice(1), { environment });
     const outputs: string[] = [];
@@ -345,7 +345,7 @@ describe('queues on three secured brokers', () => {
 
   it('manages a queue with the documented commands', async () => {
     const outputs: string[] = [];
-    for (const line of blocksOf('reference/queue-reference.md', 'Manage a queue')[0]!.split('\n')) {
+    for (const line of blocksOf('guides/queues.md', 'Manage a queue')[0]!.split('\n')) {
       const words = line.match(/'[^']*'|\S+/g)!.map((word) => word.replaceAll("'", ''));
       outputs.push(await sluice.output(words.slice(1), { environment }));
       if (words[2] === 'add')

@@ -7,14 +7,18 @@ import { type Admin, Client, type Queue } from '../../../src/index.ts';
 import type { BrokerServices } from '../../../src/server/broker/services.ts';
 import { durableEnd } from '../../../src/server/storage/log/log-fixture.test-support.ts';
 import { QUEUE_BROKER_SETTINGS } from '../../harness/clients/queue-scenarios.ts';
+import { blocksOf } from '../../harness/manual/blocks.ts';
+import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
+import { argumentsOf } from '../../harness/sluice/suggestions.ts';
 import { type InProcessNode, startTestBroker } from '../../harness/sluice/test-broker.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';
+const USERS = ['admin', 'worker', 'shop', 'mailer'].map((name) => `user_${name}="secret"`).join(' ');
 const config = {
   ...QUEUE_BROKER_SETTINGS,
   listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
   'sasl.enabled.mechanisms': 'PLAIN',
-  'listener.name.sasl_plaintext.plain.sasl.jaas.config': `${MODULE} required user_admin="secret" user_worker="secret";`,
+  'listener.name.sasl_plaintext.plain.sasl.jaas.config': `${MODULE} required ${USERS};`,
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:admin',
   'log.retention.check.interval.ms': '100',
@@ -26,6 +30,9 @@ let client: Client;
 let worker: Client;
 let admin: Admin;
 
+const connect = (username: string) =>
+  new Client({ brokers: `127.0.0.1:${broker.port}`, sasl: { mechanism: 'PLAIN', username, password: 'secret' } });
+
 before(async () => {
   broker = await startTestBroker({
     config,
@@ -33,8 +40,6 @@ before(async () => {
       services = found;
     },
   });
-  const connect = (username: string) =>
-    new Client({ brokers: `127.0.0.1:${broker.port}`, sasl: { mechanism: 'PLAIN', username, password: 'secret' } });
   [client, worker] = [connect('admin'), connect('worker')];
   admin = client.admin();
 });
@@ -111,6 +116,24 @@ describe('queue definition', { concurrency: true, timeout: 60_000 }, () => {
     await admin.createQueue('set', { attempts: 3 });
     const own = await ownConfigs('group', 'set');
     assert.deepEqual([own['share.delivery.count.limit'], own['sluice.queue.attempts']], ['3', undefined]);
+  });
+
+  it('lets one user add jobs and another process them after the documented commands', async () => {
+    const sluice = new SluiceCommand({ brokers: `127.0.0.1:${broker.port}` });
+    const environment = {
+      SLUICE_SECURITY_PROTOCOL: 'SASL_PLAINTEXT',
+      SLUICE_SASL_MECHANISM: 'PLAIN',
+      SLUICE_SASL_USERNAME: 'admin',
+      SLUICE_SASL_PASSWORD: 'secret',
+    };
+    for (const line of blocksOf('guides/queues.md', 'Queue permissions (ACLs)')[0]!.split('\n'))
+      await sluice.output(argumentsOf(line), { environment });
+    await using shop = connect('shop');
+    await using mailer = connect('mailer');
+    await shop.queue('emails').add('welcome');
+    assert.equal(await firstJob(mailer.queue('emails', { attempts: 3 })), 'welcome');
+    // As in Kafka, a user who may write to no topic gets no producer ID.
+    await assert.rejects(mailer.queue('emails').add('forged'), { code: 'CLUSTER_AUTHORIZATION_FAILED' });
   });
 
   it('lets a worker adopt a queue that an earlier release set up', async () => {
