@@ -40,8 +40,8 @@ export interface SchemaOptions<T = unknown> {
   /** Validates a consumed value, as in `json()`. Must return the value or throw. */
   readonly check?: (content: unknown) => T;
   /**
-   * Whether consumers validate records against their JSON Schema and condition rules. Producers always validate.
-   * Default true.
+   * Whether consumers validate records against their JSON Schema and condition rules. Producers always validate,
+   * and a validation library's schema always parses consumed values. Default true.
    */
   readonly validate?: boolean;
   /** The names of schema rules to skip. Any other rule that Sluice cannot run causes an error. */

@@ -10,6 +10,6 @@ export function rejectUncheckedPatterns({ parsed }: LoadedSchema): void {
   if (first === undefined) return;
   throw invalidSchema(
     `${clipText(first.path)}: the pattern ${clipText(first.source)} cannot be enforced`,
-    'Use a copy of the schema without this pattern. In a registry, add the copy as a new version, and delete that after producing (docs/reference/json-schema.md#limits).',
+    'Use a copy of the schema without this pattern. In a registry, add the copy as a new version, and delete that after producing (docs/reference/schema-formats.md, "JSON Schema limits").',
   );
 }
