@@ -132,7 +132,11 @@ function withReport(given: Job, options: CreateOptions) {
     return { notes: [...notes], missing: all };
   };
   const missing = (name: BackupLoss, text: string) =>
-    losses.add(name, text, 'Fix the cause. docs/reference/backup-reference.md lists the required permissions.');
+    losses.add(
+      name,
+      text,
+      'Fix the cause. For the required permissions, see docs/guides/backup.md, "Permissions and security".',
+    );
   return { job: { ...given, note, outages, missing }, report };
 }
 

@@ -1,6 +1,6 @@
 /**
  * The data loss codes of backups and restores. Scripts pass these to `--accept`, so they must never change.
- * docs/reference/backup-reference.md explains them.
+ * docs/guides/backup.md explains them.
  */
 
 export const BACKUP_LOSSES = [

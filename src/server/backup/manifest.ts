@@ -1,5 +1,5 @@
 /**
- * A backup's manifest, which holds everything except the record batches. docs/reference/backup-reference.md describes the format.
+ * A backup's manifest, which holds everything except the record batches. docs/guides/backup.md describes the format.
  */
 
 import { createHash } from 'node:crypto';

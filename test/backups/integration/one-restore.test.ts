@@ -1,4 +1,4 @@
-/** What docs/guides/backup.md and its reference teach, word for word and with its output, and the backups of a cluster that has moved. */
+/** What docs/guides/backup.md teaches, word for word and with its output, and the backups of a cluster that has moved. */
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -116,14 +116,14 @@ describe('the documented restore procedure', () => {
     for (const topic of ['orders', 'refunds']) await source.client.producer().send({ topic, value: 'later' });
     await source.backUp();
     await source.stop();
-    const line = blocksOf('reference/backup-reference.md', 'When the bucket contains a newer backup')[0]!.replaceAll(
+    const line = blocksOf('guides/backup.md', 'When the bucket contains a newer backup')[0]!.replaceAll(
       URL_IN_MANUAL,
       site.url,
     );
     const printed = await target.sluice(line);
     assertAsInManual(
       printed,
-      blocksOf('reference/backup-reference.md', 'When the bucket contains a newer backup', 'text')[0]!,
+      blocksOf('guides/backup.md', 'When the bucket contains a newer backup', 'text')[0]!,
       site,
     );
     const json = JSON.parse((await target.attempt(`${line} --json`)).stdout) as { newerBackup: { command: string } };
@@ -158,9 +158,9 @@ describe('the documented restore procedure', () => {
   });
 
   it('explains every data loss code', () => {
-    const page = readFileSync(join(projectRoot, 'docs/reference/backup-reference.md'), 'utf8');
+    const page = readFileSync(join(projectRoot, 'docs/guides/backup.md'), 'utf8');
     const explained = page
-      .split('## Data loss codes')[1]!
+      .split('### Data loss codes')[1]!
       .split('\n## ')[0]!
       .match(/(?<=^\| `)[a-z-]+(?=` \|)/gm);
     assert.deepEqual(explained, [...RESTORE_LOSSES, ...BACKUP_LOSSES]);

@@ -32,8 +32,8 @@ async function remediesOf(node: TieredNode, check: string): Promise<string[]> {
   return find().map((match) => match[1]!);
 }
 
-function recipe({ url }: TieredSite, heading: string, page = 'guides/tiered-storage.md'): string[] {
-  const lines = blocksOf(page, heading).flatMap((block) => block.trim().split('\n'));
+function recipe({ url }: TieredSite, heading: string): string[] {
+  const lines = blocksOf('guides/tiered-storage.md', heading).flatMap((block) => block.trim().split('\n'));
   return lines.map((line) => line.replace(/^sluice | +#.*/g, '').replaceAll('s3://bucket/prefix', url));
 }
 
@@ -258,7 +258,7 @@ test('a clone of an idle cluster deletes nothing until it takes ownership, as do
   await assert.rejects(sluice(clone, `tier purge ${site.url} --topic deleted --force`), /another cluster uses/);
   await assertKept(site, clone, '', 3);
   await original.stop();
-  await sluice(clone, recipe(site, 'Cloned and moved clusters', 'reference/tiered-storage-reference.md')[0]!);
+  await sluice(clone, recipe(site, 'Cloned and moved clusters')[0]!);
   for (const topic of ['deleted', 'expired', 'local']) await site.untilPaths(topic, []);
 });
 

@@ -63,7 +63,7 @@ async function startGate(context: TestContext, s3: S3Server) {
 
 /** The manual's example, with the key and a class that MinIO has. */
 function documented(language: string): Record<string, string> {
-  const text = blocksOf('reference/tiered-storage-reference.md', 'Encryption and storage classes', language)[0]!;
+  const text = blocksOf('guides/tiered-storage.md', 'Encryption and storage classes', language)[0]!;
   const lines = text.replace('KEY-ARN', 'test-key').replace('STANDARD_IA', 'REDUCED_REDUNDANCY').trim().split('\n');
   return Object.fromEntries(lines.map((line) => line.replace('export ', '').split('=')));
 }
