@@ -74,7 +74,7 @@ export async function startSecured(options: ClusterOptions): Promise<Source> {
   };
 }
 
-/** Grants only the permissions listed in docs/reference/mirroring-reference.md. */
+/** Grants only the permissions listed in docs/guides/mirroring.md. */
 async function allowOnlyMirroring(brokers: string, user: string): Promise<void> {
   await using client = new Client({ brokers });
   const principal = `User:${user}`;

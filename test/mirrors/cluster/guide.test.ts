@@ -1,5 +1,5 @@
 /**
- * Runs the terminal sessions of docs/guides/mirroring.md and docs/runbooks/failover.md word for word, in their order, and
+ * Runs the terminal sessions of docs/guides/mirroring.md word for word, in their order, and
  * compares the output; only the ports differ. Between blocks it waits for the mirrors, as a reader would.
  * test/ecosystem/cutover.test.ts runs the cut-over and the trial.
  */
@@ -24,8 +24,8 @@ import { builtPath } from '../../harness/system/paths.ts';
 const LIMIT = { timeout: 150_000 };
 const blocks = [
   ...blocksOf('guides/mirroring.md', 'Copy a topic to another cluster', 'console fragment'),
-  ...blocksOf('runbooks/failover.md', 'Fail back to the original cluster', 'console fragment'),
-  ...blocksOf('runbooks/failover.md', 'Fail over for disaster recovery', 'console fragment'),
+  ...blocksOf('guides/mirroring.md', 'Fail back to the original cluster', 'console fragment'),
+  ...blocksOf('guides/mirroring.md', 'Fail over for disaster recovery', 'console fragment'),
 ].map(commandsOf);
 
 async function startClusters(context: TestContext) {
@@ -131,7 +131,7 @@ test('the properties files in the mirroring guide parse as valid credentials', a
   context.after(() => rmSync(folder, { recursive: true }));
   const fromConfig = join(folder, 'source.properties');
   const mechanisms = [];
-  for (const { code } of findBlocks(['guides/mirroring.md', 'reference/mirroring-reference.md'], 'properties')) {
+  for (const { code } of findBlocks(['guides/mirroring.md'], 'properties')) {
     writeFileSync(fromConfig, code);
     mechanisms.push((await readSource({ from: '127.0.0.1:9092', fromConfig })).login.sasl?.mechanism);
   }

@@ -115,7 +115,7 @@ describe('cutover', { concurrency: true }, () => {
     assert.match(verified, named);
     assertShape(
       verified,
-      blocksOf('runbooks/failover.md', 'When a consumer group is ahead on the destination cluster', 'text')[0]!,
+      blocksOf('guides/mirroring.md', 'When a consumer group is ahead on the destination cluster', 'text')[0]!,
     );
     assert.ok(
       (await mirrorFindings(target.command)).some(({ message }) => message.includes('3 here, 1 on the source')),
