@@ -14,13 +14,14 @@ import {
 import { allowRecordsUpTo } from '../../../../client/producer/options.ts';
 import { ProducerCore } from '../../../../client/producer/producer-core.ts';
 import type { ProducerRecord } from '../../../../client/producer/producer-record.ts';
-import { SluiceError } from '../../../../common/base/errors.ts';
+import { messageOf, SluiceError } from '../../../../common/base/errors.ts';
 import { SCHEMA_ID_HEADERS } from '../../../../common/schemas/framing.ts';
 import { invalidRequest } from '../../../../server/http/request-error.ts';
 import { bytesFromBase64 } from '../../../inspect/record-text/json-record.ts';
 import type { DataInput, NewRecord, ProducedRecord, ProduceRequest, SchemaChoice } from '../api-types.ts';
 import type { ApiRequest } from '../route.ts';
 import type { UserSchemas } from '../schemas/user-schemas.ts';
+import { avoidingOutages } from './write-outages.ts';
 
 /**
  * High enough that the topic's max.message.bytes is the effective limit, so that the broker's error names that limit.
@@ -43,24 +44,37 @@ const REQUEST = fields<ProduceRequest>({ records: listOf(RECORD) }, {});
 
 /** `body` is a `ProduceRequest`. Resolves when all records are acknowledged. Rejects with the first error. */
 export async function produceRecords({ cluster, schemas, params, body }: ApiRequest): Promise<ProducedRecord[]> {
+  const topic = params['name']!;
   const records: ProducerRecord[] = [];
   // No record is sent unless all can be encoded.
-  for (const record of recordsIn(body)) records.push(await encoded(params['name']!, record, schemas));
+  for (const record of recordsIn(body)) records.push(await encoded(topic, record, schemas));
+  const routed = await avoidingOutages(cluster, topic, records).catch((error: unknown) => {
+    throw explained(error, topic);
+  });
   await using producer = new ProducerCore(cluster, {
+    deliveryTimeoutMs: cluster.options.operationTimeoutMs,
     createTopics: false,
     lingerMs: 0,
     ...allowRecordsUpTo(MAX_REQUEST_BYTES),
   });
-  const outcomes = await Promise.allSettled(records.map((record) => producer.send(record)));
+  const outcomes = await Promise.allSettled(routed.map((record) => producer.send(record)));
   return outcomes.map((outcome) => {
-    if (outcome.status === 'rejected') throw explainDeniedWrite(outcome.reason, params['name']!);
+    if (outcome.status === 'rejected') throw explained(outcome.reason, topic);
     return { partition: outcome.value.partition, offset: String(outcome.value.offset) };
   });
 }
 
-/** A user who may not write to any topic is denied a producer ID, with an error that blames a cluster permission. */
-function explainDeniedWrite(error: unknown, topic: string): unknown {
-  if (!(error instanceof SluiceError) || !error.code.endsWith('_AUTHORIZATION_FAILED')) return error;
+function explained(error: unknown, topic: string): unknown {
+  if (!(error instanceof SluiceError)) return error;
+  if (error.code === 'DELIVERY_TIMED_OUT') {
+    const cause = error.cause === undefined ? '' : ` The last error was: ${messageOf(error.cause)}`;
+    return new SluiceError(error.code, `The record was not acknowledged in time, but it may still be stored.${cause}`, {
+      retriable: true,
+      remedy: 'To avoid a duplicate, look for it in the topic before you send it again.',
+    });
+  }
+  // A user who may not write to any topic is denied a producer ID, with an error that blames a cluster permission.
+  if (!error.code.endsWith('_AUTHORIZATION_FAILED')) return error;
   return new SluiceError(error.code, `You are not authorized to write to ${topic}.`, {
     remedy: 'Ask an administrator for Write permission on the topic.',
   });

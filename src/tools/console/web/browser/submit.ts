@@ -14,5 +14,5 @@ export function useSubmit(action: () => Promise<void>) {
       setBusy(false);
     });
   };
-  return { error, isBusy, onSubmit };
+  return { error, isBusy, onSubmit, clearError: () => setError(undefined) };
 }

@@ -163,7 +163,7 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
     const confirmed = change && withFields(change, { preview: plan.plan?.preview });
     return (onApply ?? sendChange<Result>)(confirmed!);
   };
-  const { error, isBusy, onSubmit } = useSubmit(async () => {
+  const { error, isBusy, onSubmit, clearError } = useSubmit(async () => {
     const result = await apply().catch((reason: unknown) => {
       // A failed attempt may have changed something, or found that the cluster has changed.
       plan.reload();
@@ -180,11 +180,15 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
     // The buttons are sticky, but the error above them may be scrolled out of view.
     if (error !== undefined) form.current?.scrollIntoView({ block: 'end' });
   }, [error]);
+  // The buttons among the fields, such as one that removes a header, change the input too.
+  const onClick = ({ target }: Event): void => {
+    if ((target as Element).closest('button:not(form :is(.actions, .command, .plan) *)') !== null) clearError();
+  };
   const commandLabel = `Equivalent command${session.value?.cluster.isSecured ? ', with your current profile' : ''}`;
   const isReady = command !== undefined && !plan.isPending && (typedName === undefined || typed === typedName);
   return (
     <Dialog label={title} isWide={isWide} onClose={onClose}>
-      <form ref={form} onSubmit={onSubmit}>
+      <form ref={form} onSubmit={onSubmit} onInput={clearError} onClickCapture={onClick}>
         <h2>{visibleText(title)}</h2>
         {children}
         <PlanView {...plan} hasOwnTable={props.hasOwnTable === true} />
