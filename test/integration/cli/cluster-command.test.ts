@@ -136,7 +136,7 @@ it('does not drain a broker that a partition needs, or an unknown one', async ()
   await connection.request(createTopics, 7, { topics: [topic], timeoutMs: 30_000 });
   const needed = await sluice('drain', '3');
   assert.equal(needed.code, 1);
-  assert.match(needed.stderr, /such as everywhere-0: every remaining broker already has a replica/);
+  assert.match(needed.stderr, /only 2 other brokers can take replicas, and everywhere-0 has a replication factor of 3/);
   assert.match((await sluice('drain', '9')).stderr, /there is no broker 9/);
 });
 

@@ -812,15 +812,29 @@ export interface BrokerReplica extends TopicPartition {
 
 /** `GET /api/brokers/ID/drain` */
 export interface DrainCheck {
-  /** Why the replication factor forbids draining the broker, and the remedy. Null if it does not. */
+  /** How many replicas a drain would move, and how many of those are moving already. */
+  readonly movable: number;
+  readonly moving: number;
+  /** Why too few other brokers can take the replicas, and the remedy. Null if enough can. */
   readonly obstacle: string | null;
-  /** Says that the broker has, or may have, replicas of topics that the user may not describe. Null if it has none. */
-  readonly warning: string | null;
+  /** Name the replicas that a drain leaves behind: those without a leader, and those that the user may not describe. */
+  readonly warnings: readonly string[];
+  readonly isRunning: boolean;
+  /** Whether the broker is not cordoned yet, and the user can cordon it. */
+  readonly canCordon: boolean;
+  /** For an empty broker that is or may be a voter of the controller quorum. */
+  readonly voterWarning: string | null;
 }
 
-/** The response to `POST /api/brokers/ID/drain`, which starts moving all replicas off the broker. The body is `{}`. */
+/** `POST /api/brokers/ID/drain`, which starts moving all replicas off the broker. */
+export interface DrainRequest {
+  readonly cordon?: boolean;
+}
+
 export interface StartedDrain {
   readonly partitions: number;
+  /** How many replicas stay, because their partition has no leader. */
+  readonly leftBehind: number;
 }
 
 // Reassignments

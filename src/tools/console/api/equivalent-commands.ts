@@ -123,6 +123,10 @@ export class EquivalentCommands {
     return this.#command('cluster drain', String(id), ['--execute']);
   }
 
+  unregisterBroker(id: number): string {
+    return this.#command('cluster unregister', String(id));
+  }
+
   describeMirror(name: string): string {
     return this.#command('mirrors describe', name);
   }

@@ -2,11 +2,12 @@
 
 import { balancerReport } from '../../../client/admin/balancer.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
-import type { Admin } from '../../../client/public/admin/admin.ts';
+import { Admin } from '../../../client/public/admin/admin.ts';
 import { availableBrokers, type ClusterState } from '../../../client/public/admin/cluster-state.ts';
 import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { type BrokerId, partitionName } from '../../../common/base/units.ts';
 import type { BalancerReport } from '../../../common/protocol/apis/sluice-query.ts';
+import { readCordonedBrokers } from './replica-sizes.ts';
 
 type Reassignment = Awaited<ReturnType<Admin['ongoingReassignments']>>[number];
 
@@ -24,13 +25,15 @@ export async function enabledBalancer(cluster: Cluster): Promise<BalancerReport 
  * Returns that error, unless the broker is excluded.
  */
 export async function whyUndone(
-  admin: Admin,
+  cluster: Cluster,
   balancer: BalancerReport,
   id: BrokerId,
 ): Promise<SluiceError | undefined> {
+  const admin = new Admin(cluster);
   if (!availableBrokers(await admin.describeCluster()).includes(id)) return undefined;
   if (balancer.brokers.some(({ broker, state }) => broker === id && state === 'excluded')) return undefined;
-  // The report dates from the balancer's last plan, and the option may have changed since.
+  // The report dates from the balancer's last plan, and the options may have changed since.
+  if ((await readCordonedBrokers(cluster)).includes(id)) return undefined;
   const resource = { type: 'broker' as const, name: String(balancer.broker), options: [EXCLUDED_BROKERS] };
   const [described] = await admin.describeConfigs([resource]);
   const excluded = (described?.ok === true ? described.entries[0]?.value?.match(/\d+/g) : undefined)?.map(Number) ?? [];

@@ -23,12 +23,13 @@ import {
   ongoingBeside,
   whyUndone,
 } from '../../../inspect/cluster/beside-balancer.ts';
+import { voterWarning } from '../../../inspect/cluster/decommission.ts';
 import {
   countHiddenReplicas,
   describeHiddenReplicas,
   HIDDEN_REPLICAS_REMEDY,
 } from '../../../inspect/cluster/hidden-replicas.ts';
-import { whyUnknown } from '../../../inspect/plans/drain.ts';
+import { whyLeftBehind, whyTooFewBrokers, whyUnknown } from '../../../inspect/plans/drain.ts';
 import {
   dropsReplicas,
   planCancellation,
@@ -40,7 +41,15 @@ import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, confirm } from '../../input/approve.ts';
 import { byteCount } from '../../input/arguments.ts';
 import { printOutcomes, reportFailures } from '../../output/outcomes.ts';
-import { dryRunMessage, planMessage, printJson, printMessage, printRows, reportError } from '../../output/output.ts';
+import {
+  dryRunMessage,
+  planMessage,
+  printJson,
+  printMessage,
+  printRows,
+  printWarning,
+  reportError,
+} from '../../output/output.ts';
 import { formatBytes, formatCounted } from '../../output/progress.ts';
 import { watchReassignments } from './watch-reassignments.ts';
 
@@ -66,7 +75,7 @@ export async function runReassignment(
   const admin = new Admin(cluster);
   if (options.cancel) return await cancelReassignments(admin, options);
   const balancer = await enabledBalancer(cluster);
-  const undone = balancer && drainedId !== undefined ? await whyUndone(admin, balancer, drainedId) : undefined;
+  const undone = balancer && drainedId !== undefined ? await whyUndone(cluster, balancer, drainedId) : undefined;
   if (undone !== undefined && options.execute) throw undone;
   if (undone !== undefined) printMessage(`${undone.message}. ${undone.remedy}`);
   const { all, ofOperators: ongoing } = await ongoingBeside(cluster, admin, balancer !== undefined);
@@ -81,10 +90,11 @@ export async function runReassignment(
   }
   let state = await readClusterState(admin);
   if (balancer !== undefined) state = beforeReassignments(state, [...all, ...(await admin.ongoingReassignments())]);
-  const unknown = drainedId === undefined ? undefined : whyUnknown(state, drainedId);
-  if (unknown !== undefined) throw unknown;
+  const obstacle =
+    drainedId === undefined ? undefined : (whyUnknown(state, drainedId) ?? whyTooFewBrokers(state, drainedId));
+  if (obstacle !== undefined) throw obstacle;
   const plan = planReassignments(state);
-  checkStuckPartitions(plan, drainedId);
+  printStuckPartitions(plan);
   printPlan(plan, options);
   const { moves, directories = [] } = plan;
   if (directories.length > 0) await confirm(options, () => planDirectoryMoves(directories), 'never');
@@ -94,14 +104,14 @@ export async function runReassignment(
   }
   if (!options.execute) {
     if (moves.length + directories.length > 0) printMessage(planMessage(options));
-    if (drainedId !== undefined) await checkHiddenReplicas(cluster, drainedId);
+    if (drainedId !== undefined) await checkNoneLeftBehind(cluster, state, drainedId);
     return;
   }
   await startReassignments(admin, plan, { throttle, brokers: state.brokers, onOutcomes: reportFailures });
   if (options.watch) await watch(moves);
   else if (moves.length > 0) {
     printMessage('The reassignment has started. Run the command with --watch to follow it.');
-    if (drainedId !== undefined) await checkHiddenReplicas(cluster, drainedId);
+    if (drainedId !== undefined) await checkNoneLeftBehind(cluster, state, drainedId);
   } else if (drainedId !== undefined) await checkDrained(cluster, drainedId);
 }
 
@@ -153,13 +163,11 @@ async function throttleRunning(admin: Admin, ongoing: readonly OngoingReassignme
   printMessage(`the throttle is now ${formatBytes(throttle)}/s`);
 }
 
-function checkStuckPartitions({ stuck }: RebalancePlan, drainedId: BrokerId | undefined): void {
+function printStuckPartitions({ stuck }: RebalancePlan): void {
   const [first] = stuck;
   if (first === undefined) return;
   const partitions = `${formatCounted(stuck.length, 'partition')}, such as ${partitionName(first.topic, first.partition)}`;
-  const message = `cannot move ${partitions}: every remaining broker already has a replica`;
-  if (drainedId === undefined) printMessage(message);
-  else throw new SluiceError('TOO_FEW_BROKERS', message, { remedy: 'Add a broker, or lower the replication factor.' });
+  printMessage(`cannot move ${partitions}: every remaining broker already has a replica`);
 }
 
 const PLAN_COLUMNS = ['topic', 'partition', 'replicas', 'target', 'bytes'];
@@ -227,6 +235,12 @@ async function electPreferredLeaders(admin: Admin): Promise<void> {
     );
 }
 
+async function checkNoneLeftBehind(cluster: Cluster, state: ClusterState, id: BrokerId): Promise<void> {
+  const error = whyLeftBehind(state, id);
+  if (error !== undefined) reportError(error);
+  await checkHiddenReplicas(cluster, id);
+}
+
 /** Fails the command if the broker has replicas that this user cannot move. Returns true if it is known to have none. */
 async function checkHiddenReplicas(cluster: Cluster, id: BrokerId): Promise<boolean> {
   const count = await countHiddenReplicas(cluster, id);
@@ -238,18 +252,20 @@ async function checkHiddenReplicas(cluster: Cluster, id: BrokerId): Promise<bool
 }
 
 async function checkDrained(cluster: Cluster, id: BrokerId): Promise<void> {
-  const { partitions } = await readClusterState(new Admin(cluster), { sizes: false });
-  const left = partitions.filter(({ replicas }) => replicas.includes(id));
+  const state = await readClusterState(new Admin(cluster), { sizes: false });
+  const left = state.partitions.filter(({ replicas }) => replicas.includes(id));
   const [first] = left;
   if (first === undefined) {
-    if (await checkHiddenReplicas(cluster, id))
-      printMessage(`broker ${id} has no replicas left: stop it, then run \`sluice cluster unregister ${id}\``);
+    if (!(await checkHiddenReplicas(cluster, id))) return;
+    printMessage(`broker ${id} has no replicas left: stop it, then run \`sluice cluster unregister ${id}\``);
+    const warning = await voterWarning(cluster, id);
+    if (warning !== undefined) printWarning(warning);
     return;
   }
   const count = formatCounted(left.length, 'replica');
   const message = `broker ${id} still has ${count}, including one of ${partitionName(first.topic, first.partition)}`;
   const remedy = 'Run the command again: topics may have been created in the meantime.';
-  reportError(new SluiceError('BROKER_NOT_DRAINED', message, { remedy }));
+  reportError(whyLeftBehind(state, id) ?? new SluiceError('BROKER_NOT_DRAINED', message, { remedy }));
 }
 
 async function cancelReassignments(admin: Admin, options: ReassignmentOptions): Promise<void> {

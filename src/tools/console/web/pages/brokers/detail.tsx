@@ -56,7 +56,7 @@ function BrokerOverview({ broker }: { broker: BrokerDetails }) {
           empty={<p class="quiet">The broker does not report disk usage.</p>}
         />
       </Section>
-      <DrainSection broker={broker} />
+      <DrainSection key={broker.id} broker={broker} />
     </>
   );
 }
