@@ -34,7 +34,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
     admin/mirror-arguments admin/reassignment-plan`,
   'client/queue': `job job-lookup job-queue job-record queue queue-definition queue-leaders queue-options queue-setup schedules
     admin/dead-letter-topic admin/dead-letters admin/limits admin/queue-counts admin/queues admin/redrive
-    admin/count-dead-letters admin/dead-letter-log admin/redrive-destinations admin/redrive-request`,
+    admin/count-dead-letters admin/dead-letter-log admin/redrive-destinations admin/redrive-progress admin/redrive-request`,
   'client/schemas': `cluster-credentials copy-value find-registry load-schema built-in-registry protobuf-types record-decoder
     record-encoder registry-client registry-contents registry-errors registry-import registry-options registry-types
     schema-cache schema-diff schema-reads schema-sends serde-settings serdes snapshots

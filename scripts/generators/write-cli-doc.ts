@@ -134,8 +134,8 @@ the current state.
 - Deleting records, resetting offsets and redriving dead letters use the previewed offsets. Records and partitions that were
   added since are left alone.
 - If the action would now apply to something else, it fails with \`PREVIEW_OUTDATED\`, changes nothing, and shows a new preview.
-  Examples are a recreated topic, a deleted group, a transaction that has ended, a reused job ID, a job that has died, and a new
-  schema version. The same goes for an action that the preview showed as rejected. To fence a producer whose transactions are too short to confirm, use \`transactions terminate --yes\`.
+  Examples are a recreated topic, a deleted group, a transaction that has ended, a reused job ID, a job that has died, a delayed
+  job that has started, a reset that would now skip records, an edited schedule or rate limit, and a new schema version. The same goes for an action that the preview showed as rejected. To fence a producer whose transactions are too short to confirm, use \`transactions terminate --yes\`.
 - If the console could not preview an action, confirming tries the preview again and shows it. If it fails again, the action
   is applied unchecked, so that an outage does not block repairs.
 - The check is a separate request just before the action, so it can miss a simultaneous change. It cannot detect a recreated

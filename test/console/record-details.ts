@@ -101,7 +101,7 @@ export function testRetention(context: Context): void {
     await page.page.getByText('All records for 1 day 12 h, up to 1 GiB in each partition').waitFor();
   });
 
-  it('shows the record count of a compacted topic as an upper bound, and hides actions and configs that have no effect', async () => {
+  it('shows the record count of a compacted topic as an upper bound, and marks actions and configs that have no effect', async () => {
     const { served, page } = context();
     const configs = { 'cleanup.policy': 'compact', preallocate: 'true' };
     await served.client.admin().createTopic({ name: 'prices', configs });
@@ -109,8 +109,11 @@ export function testRetention(context: Context): void {
     await page.open(served, '/topics/prices');
     await page.page.getByText('≤ 2').waitFor();
     await page.button('Other actions').click();
-    await page.page.getByRole('menuitem', { name: 'Delete topic' }).waitFor();
-    assert.equal(await page.page.getByRole('menuitem', { name: 'Delete all records' }).count(), 0);
+    const empty = page.page.getByRole('menuitem', { name: 'Delete all records' });
+    await empty.getByText('cleanup.policy does not include delete').waitFor();
+    assert.ok(await empty.isDisabled());
+    await empty.press('Enter');
+    assert.equal(await page.page.locator('dialog').count(), 0);
     await page.photograph('compacted-topic');
     await page.open(served, '/topics/prices/config');
     await page.row('preallocate').getByText('no effect').click();

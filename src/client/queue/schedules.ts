@@ -2,7 +2,7 @@
 
 import { SluiceError } from '../../common/base/errors.ts';
 import { MAX_SCHEDULE_BYTES, MIN_EVERY_MS } from '../../common/protocol/apis/job-limits.ts';
-import { JobAction } from '../../common/protocol/apis/sluice-jobs.ts';
+import { JobAction, type SluiceJobsResponse } from '../../common/protocol/apis/sluice-jobs.ts';
 import { buildBatch } from '../../common/records/builder.ts';
 import { anObject, checked, checkOptions, wholeNumber } from '../base/arguments.ts';
 import { invalidOption } from '../base/errors.ts';
@@ -67,8 +67,14 @@ export async function removeSchedule(leaders: QueueLeaders, name: string): Promi
   return (await leaders.ask(PARTITION, { action: JobAction.unschedule, ids: [name] })).count > 0;
 }
 
+export type StoredSchedule = SluiceJobsResponse['schedules'][number];
+
+export async function storedSchedules(leaders: QueueLeaders): Promise<readonly StoredSchedule[]> {
+  return (await leaders.ask(PARTITION, { action: JobAction.schedules })).schedules;
+}
+
 export async function listSchedules(leaders: QueueLeaders): Promise<ScheduleInfo[]> {
-  const { schedules } = await leaders.ask(PARTITION, { action: JobAction.schedules });
+  const schedules = await storedSchedules(leaders);
   return schedules.map(({ name, cron, timeZone, everyMs, nextMs: nextAt, problem, skipIfUnfinished }) => {
     const times = cron === null ? { name, everyMs, nextAt } : { name, cron, timeZone: timeZone ?? 'UTC', nextAt };
     const info = skipIfUnfinished ? { ...times, skipIfUnfinished } : times;

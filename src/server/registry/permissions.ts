@@ -33,3 +33,16 @@ export function titleOf(operation: Operation): string {
   const [name] = Object.entries(Operation).find(([, code]) => code === operation)!;
   return name[0]!.toUpperCase() + name.slice(1);
 }
+
+/**
+ * The topic whose ACLs apply to a subject.
+ *
+ * Serializers append `-key`, `-value`, or `-` and a record name, which contains no hyphen. Each subject maps to exactly
+ * one resource, so that no other rule can bypass a denial. The context stays part of the name, because its topics may
+ * belong to another cluster.
+ */
+export function topicOfSubject(subject: string): string {
+  const start = subject.startsWith(':.') ? subject.indexOf(':', 2) + 1 : 0;
+  const hyphen = subject.lastIndexOf('-');
+  return hyphen > start ? subject.slice(0, hyphen) : subject;
+}

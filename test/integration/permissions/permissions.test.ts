@@ -56,6 +56,20 @@ describe('the console', () => {
       assert.deepEqual((await sendAsPage(broker.brokerConsole, request)).errors, ['401'], request.url);
   });
 
+  // Brokers report no permissions for a transactional ID, or for a subject whose topic does not exist.
+  const UNFORESEEN = /transactions\/\w+\/abort|subjects\/(memos|stale)/;
+  for (const row of plans.filter(({ url }) => !UNFORESEEN.test(url))) {
+    for (const permission of row.needs ?? []) {
+      it(`does not preview ${nameOf(row)} as possible without ${permission}`, async () => {
+        await row.prepare?.(broker);
+        await broker.allowAllExcept(permission.split(' | '));
+        const request = { ...row, url: toPlan(row.url) };
+        const { errors, text } = await inSession(broker.console, (page) => sendAsPage(page, request));
+        assert.ok(errors.length > 0 || JSON.parse(text).refusal !== undefined, text);
+      });
+    }
+  }
+
   it('reveals and changes nothing in any route or plan for a user without permissions', async () => {
     // The super user's session has cached what the user may not see.
     await broker.brokerConsole.call('POST', '/api/session', { user: 'admin', password: PASSWORD });

@@ -20,9 +20,9 @@ it('the console registers and updates a schema, and uses it to produce and searc
   await page.open(served, '/schemas');
   await text('There are no subjects yet');
   await page.button('Register schema').click();
-  await page.field('Subject').fill('orders-value');
+  await page.field('Subject').fill(' orders-value ');
   await schemaField.fill(orderSchema());
-  assert.match(await page.apply('Register'), /sluice schemas register orders-value/);
+  assert.match(await page.apply('Register'), /sluice schemas register orders-value - /);
   await text('"orderId"');
   await page.photograph('subject');
 
@@ -93,6 +93,14 @@ it('the console registers and updates a schema, and uses it to produce and searc
   await page.open(served, '/schemas');
   await page.row('orders-value').getByText('Avro').waitFor();
   await page.photograph('subjects');
+
+  await page.button('Register schema').click();
+  await page.field('Subject').fill('times');
+  await schemaField.fill('{"type": "long", "logicalType": "timestamp-millis"}');
+  await page.apply('Register');
+  await page.button('New version').click();
+  await schemaField.fill('{"type": "long", "logicalType": "timestamp-micros"}');
+  await dialog.getByText(/other clients .*wrong/i).waitFor();
 
   await using plain = await startBroker();
   await using withoutRegistry = await serveConsoleOf(plain.bootstrapServers);

@@ -199,16 +199,29 @@ async function completeQueue(
   };
 }
 
+/** Null if the group has no rate limit. */
+export async function readRateLimit(cluster: Cluster, id: string): Promise<RateLimit | null> {
+  return rateLimitIn(await groupConfigsOf(cluster, id));
+}
+
+async function groupConfigsOf(cluster: Cluster, id: string): Promise<Map<string, string | null>> {
+  const [group] = allOrThrow(await describeConfigs(cluster, [{ type: 'group', name: id }], {}));
+  return new Map(group!.entries.map(({ name, value }) => [name, value]));
+}
+
+function rateLimitIn(configs: ReadonlyMap<string, string | null>): RateLimit | null {
+  const max = Number(configs.get('sluice.queue.rate.max'));
+  return max > 0 ? { max, perMs: Number(configs.get('sluice.queue.rate.ms')) } : null;
+}
+
 type Settings = Pick<QueueDescription, 'isPaused' | 'rateLimit' | 'deadLetterTopic' | 'dead'>;
 
 async function readSettings(cluster: Cluster, id: string): Promise<Settings & { readonly notes: readonly string[] }> {
   let settings: Settings = { isPaused: null, rateLimit: null, deadLetterTopic: null, dead: null };
   try {
-    const [group] = allOrThrow(await describeConfigs(cluster, [{ type: 'group', name: id }], {}));
-    const configs = new Map(group!.entries.map(({ name, value }) => [name, value]));
+    const configs = await groupConfigsOf(cluster, id);
     const deadLetterTopic = configs.get(DEAD_LETTER_TOPIC_CONFIG) || null;
-    const max = Number(configs.get('sluice.queue.rate.max'));
-    const rateLimit = max > 0 ? { max, perMs: Number(configs.get('sluice.queue.rate.ms')) } : null;
+    const rateLimit = rateLimitIn(configs);
     settings = { isPaused: configs.get('sluice.queue.paused') === 'true', rateLimit, deadLetterTopic, dead: null };
     const found = deadLetterTopic === null ? await findDeadLetterTopic(cluster, id) : undefined;
     const topic = deadLetterTopic ?? found?.name;

@@ -121,6 +121,8 @@ const response = message('SluiceJobsResponse', '0', '0+', {
     nextMs: int64('0+'),
     /** Why the schedule is not creating jobs, if its user's permissions or quota are the cause. */
     problem: string('0+', { ...NULLABLE, tag: 0 }),
+    /** A checksum that changes with the job's value or headers. 0 from a broker that does not report it. */
+    jobCrc: int64('0+', { default: 0, tag: 2 }),
   }),
   offset: int64('0+', { default: -1 }),
   count: int64('0+', { default: 0 }),

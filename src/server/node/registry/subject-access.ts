@@ -5,7 +5,7 @@ import { clipText } from '../../../common/base/text/clip-text.ts';
 import { type Access, FULL_ACCESS } from '../../../common/security/access.ts';
 import { CLUSTER_NAME, ResourceType } from '../../../common/security/acl-types.ts';
 import { Operation } from '../../../common/security/operations.ts';
-import { OPEN_ACCESS, type RegistryAccess, titleOf } from '../../registry/permissions.ts';
+import { OPEN_ACCESS, type RegistryAccess, titleOf, topicOfSubject } from '../../registry/permissions.ts';
 
 const READS: ReadonlySet<Operation> = new Set([Operation.read, Operation.describe, Operation.describeConfigs]);
 /** A context's config and mode apply to all its subjects. */
@@ -29,15 +29,4 @@ function permissionFor(operation: Operation, subject: string | undefined): [Oper
     return [isRead ? Operation.describeConfigs : Operation.alterConfigs, ResourceType.cluster, CLUSTER_NAME];
   // Producers and consumers both read schemas, and both Write and Read imply Describe.
   return [isRead ? Operation.describe : operation, ResourceType.topic, topicOfSubject(subject)];
-}
-
-/**
- * Serializers append `-key`, `-value`, or `-` and a record name, which contains no hyphen. Each subject maps to exactly
- * one resource, so that no other rule can bypass a denial. The context stays part of the name, because its topics may
- * belong to another cluster.
- */
-export function topicOfSubject(subject: string): string {
-  const start = subject.startsWith(':.') ? subject.indexOf(':', 2) + 1 : 0;
-  const hyphen = subject.lastIndexOf('-');
-  return hyphen > start ? subject.slice(0, hyphen) : subject;
 }

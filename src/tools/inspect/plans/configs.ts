@@ -24,7 +24,7 @@ import {
   topicEffects,
 } from './config-effects.ts';
 import { configHazard } from './config-hazard.ts';
-import { readOverrides, readTransition, type Transition } from './config-transitions.ts';
+import { readOverrides, readTransition, type Transition, wordsOf } from './config-transitions.ts';
 import { readersOf, whoLosesData } from './data-loss.ts';
 import { whoseWritesFail } from './lost-access.ts';
 import { nameList } from './name-list.ts';
@@ -62,7 +62,7 @@ const RELEVANT: Readonly<Record<string, ReadonlyMap<string, string>>> = {
 };
 
 /**
- * The plan has warnings only if the change may be harmful. Its action omits config values, which may be secrets. A script
+ * The plan has warnings only if the change may be harmful, or is ignored. Its action omits config values, which may be secrets. A script
  * turns off `countsRecords`, and gets the plan's hazard instead of a table of deleted records.
  */
 export async function planConfigChange(
@@ -87,7 +87,8 @@ export async function planConfigChange(
   const nowMs = cluster.dependencies.clock.wallMs();
   const ofNewTopics = type === 'broker' ? topicEffects({ ...transition, partitions: [], nowMs }) : [];
   const rules = [...topicRules(change, ofNewTopics, topics), ...otherRules(change, transition)];
-  if (rules.length === 0) return { action };
+  const ignored = ignoredRetention(change, transition);
+  if (rules.length === 0) return { action, warnings: ignored };
   // A harmless change has no identity, so its confirmation is refused if it has become harmful.
   const identity = {
     ...(type === 'topic' && (await topicIdentity(cluster, [change.name]))),
@@ -108,7 +109,7 @@ export async function planConfigChange(
           losses.map(({ topic }) => topic),
         );
   const victims = await Promise.all([whoLosesData(cluster, losses, readers), whoseWritesFail(cluster, rejections)]);
-  const warnings = [...rules, ...victims.flat(), ...internalTopicWarnings(topics)];
+  const warnings = [...rules, ...ignored, ...victims.flat(), ...internalTopicWarnings(topics)];
   const shrinking = topics.filter(({ effects }) => effects.some(deletesRecords));
   if (shrinking.length === 0 && !ofNewTopics.some(deletesRecords)) return { action, warnings, identity };
   const shown = shrinking.length > MAX_SHOWN_TOPICS ? ` (${MAX_SHOWN_TOPICS} are shown)` : '';
@@ -195,6 +196,16 @@ function topicRules(change: ConfigChange, ofNewTopics: readonly Effect[], topics
 function otherRules(change: ConfigChange, transition: Transition): string[] {
   if (change.type === 'group') return [...groupEffects(transition)].map((text) => `In ${resourceOf(change)}, ${text}.`);
   return [...brokerEffects(transition)].map((text) => `On ${resourceOf(change)}, ${text}.`);
+}
+
+/** Brokers accept a retention limit for every topic, but enforce it only with the `delete` policy. */
+function ignoredRetention({ type, name, set = {} }: ConfigChange, { after }: Transition): string[] {
+  const policy = after['cleanup.policy'];
+  if (type !== 'topic' || wordsOf(policy).includes('delete')) return [];
+  const remedy = `To enforce it, set cleanup.policy to ${[...wordsOf(policy), 'delete'].join()}.`;
+  return ['retention.ms', 'retention.bytes']
+    .filter((config) => Number(set[config]) >= 0)
+    .map((config) => `Topic ${name} ignores ${config}, because its cleanup.policy is ${policy || 'empty'}. ${remedy}`);
 }
 
 function internalTopicWarnings(topics: readonly AffectedTopic[]): string[] {

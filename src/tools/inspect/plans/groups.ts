@@ -9,7 +9,7 @@ import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { inParallel } from '../../../common/base/scheduling/semaphore.ts';
 import { formatCount, formatCounted } from '../../../common/base/text/quantities.ts';
 import { partitionName, type TopicPartition } from '../../../common/base/units.ts';
-import { allowedGroupOperations, deniedTopics, mayReadGroup } from '../cluster/allowed-operations.ts';
+import { allowedGroupOperations, deniedTopics } from '../cluster/allowed-operations.ts';
 import type { PlannedSkip } from '../cluster/next-record.ts';
 import { redriveOwnerOf } from '../redrive-groups.ts';
 import { readGroup } from '../views/group.ts';
@@ -17,7 +17,7 @@ import { type CommittedOffset, whoSkipsRecords } from './data-loss.ts';
 import { nameList } from './name-list.ts';
 import type { Identity, Plan } from './plan.ts';
 import { topicIdentity } from './preview.ts';
-import { withRejectedParts } from './rejections.ts';
+import { missingRead, withRejectedParts } from './rejections.ts';
 
 type Group = Parameters<typeof redriveOwnerOf>[0];
 type GroupWithOffsets = Group & { readonly offsets: readonly CommittedOffset[] };
@@ -73,11 +73,6 @@ function groupIdentity(id: string, isShare: boolean | undefined): Identity {
 async function missingDelete(cluster: Cluster, { id, type }: Group): Promise<string | undefined> {
   const allowed = await allowedGroupOperations(cluster, id, type).catch(recoverWith(undefined));
   return allowed?.length && !allowed.includes('delete') ? `you lack the Delete permission on group ${id}` : undefined;
-}
-
-async function missingRead(cluster: Cluster, id: string): Promise<string | undefined> {
-  const isAllowed = await mayReadGroup(cluster, id).catch(recoverWith(true));
-  return isAllowed ? undefined : `you lack the Read permission on group ${id}`;
 }
 
 /** Changing a group's offset also requires Read on the topic. */
@@ -138,6 +133,7 @@ export async function planReset(
   const topics = changes.map(({ topic }) => topic);
   const time = target.to === 'timestamp' ? target.timestamp : undefined;
   const isFuture = time !== undefined && time > cluster.dependencies.clock.wallMs();
+  const skipping = changes.filter((change) => (distanceOf(change) ?? 0) > 0);
   return withUnreadableTopics(cluster, changes, {
     action: `reset the offsets of group ${group} in ${formatCounted(changes.length, 'partition')}`,
     targets: changes.map((change) => {
@@ -162,6 +158,10 @@ export async function planReset(
     identity: {
       ...(await topicIdentity(cluster, topics)),
       ...groupIdentity(group, exists ? isShare : undefined),
+      // The group's offsets may move, but not so that the reset skips records where the preview skipped none.
+      ...Object.fromEntries(
+        skipping.map((each) => [`the offset of ${partitionName(each.topic, each.partition)}`, true]),
+      ),
     },
     offsets: Object.fromEntries(changes.map(({ topic, partition, next }) => [partitionName(topic, partition), next])),
   });

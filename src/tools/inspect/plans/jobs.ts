@@ -4,7 +4,9 @@ import type { SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { findJobs, type NamedQueue, type StoredJob, whyNoRetry } from '../job-search.ts';
 import { jobNotFound } from '../jobs.ts';
-import type { Plan } from './plan.ts';
+import type { Identity, Plan } from './plan.ts';
+import { otherReaders } from './redrive.ts';
+import { missingWrite } from './rejections.ts';
 
 export interface JobsPlan extends Plan {
   /** Why the remaining jobs cannot be changed. */
@@ -25,11 +27,14 @@ export async function planRetry(
   const { targets } = selected;
   // Retrying a dead job is a different action from skipping a delay.
   const states = Object.fromEntries(targets.map(({ job, state }) => [`the state of job ${job}`, state === 'dead']));
-  const consequences = [...new Set(targets.map(({ state }) => (state === 'dead' ? RUNS_AGAIN : RUNS_NOW)))];
+  const consequences: string[] = [...new Set(targets.map(({ state }) => (state === 'dead' ? RUNS_AGAIN : RUNS_NOW)))];
+  if (consequences.includes(RUNS_AGAIN))
+    consequences.push(...(await otherReaders(queue.cluster, queue.group, new Set([queue.topic]))));
   return {
     action: `retry ${formatCounted(targets.length, 'job')} of ${queue.topic}`,
     consequences,
     ...selected,
+    refusal: await missingWrite(queue.cluster, [queue.topic]),
     identity: { ...selected.identity, ...states },
   };
 }
@@ -46,11 +51,20 @@ export async function planCancel(
     'A cancelled job is not delivered to any group and cannot be retried. If it is running, its abort signal fires.',
     ...(positions === undefined ? ['Any older unfinished job with the same ID is cancelled too.'] : []),
   ];
+  const { targets } = selected;
   return {
-    action: `cancel ${formatCounted(selected.targets.length, 'job')} of ${queue.topic}`,
+    action: `cancel ${formatCounted(targets.length, 'job')} of ${queue.topic}`,
     consequences,
     ...selected,
+    refusal: await missingWrite(queue.cluster, [queue.topic]),
+    // Cancelling a delayed job is meant to keep it from running, whereas a waiting job can start at any moment.
+    identity: { ...selected.identity, ...asStarted(targets.filter(({ attempts }) => attempts > 0)) },
+    expected: asStarted(targets.filter(({ state }) => state !== 'delayed')),
   };
+}
+
+function asStarted(targets: readonly { readonly job: string }[]): Identity {
+  return Object.fromEntries(targets.map(({ job }) => [`the state of job ${job}`, 'started']));
 }
 
 function select(
@@ -70,7 +84,7 @@ function select(
     }
     const { state, attempts, uid, partition, offset } = job!;
     targets.push({ job: id, state, attempts });
-    // IDs can be reused. A job's state is not part of its identity, because workers change it all the time.
+    // IDs can be reused. A job's exact state is not part of its identity, because workers change it all the time.
     identity[`job ${id}`] = uid ?? [partition, offset];
   }
   return { targets, errors, identity };

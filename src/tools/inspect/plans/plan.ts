@@ -32,6 +32,8 @@ export interface Plan {
   readonly failsInPart?: boolean;
   /** What the action applies to. A confirmation is refused if this changes, so ordinary traffic must not change it. */
   readonly identity?: Identity;
+  /** Entries that ordinary traffic may add to the identity, so that a confirmation accepts them. */
+  readonly expected?: Identity;
   /** By partition name, the offsets that the confirmed action uses, even if records have arrived since. */
   readonly offsets?: Readonly<Record<string, number>> | undefined;
 }
@@ -48,7 +50,7 @@ export interface Preview extends Pick<Plan, 'offsets'> {
 }
 
 /** A plan as the console sends it to the page. */
-export interface ShownPlan extends Omit<Plan, 'hazard' | 'identity' | 'offsets'> {
+export interface ShownPlan extends Omit<Plan, 'hazard' | 'identity' | 'expected' | 'offsets'> {
   readonly preview: Preview;
 }
 

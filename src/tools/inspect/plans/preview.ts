@@ -15,17 +15,17 @@ const DIGEST_CHARS = 12;
 /** In `Plan.offsets`: the partition was unavailable, and the plan said that its number of records is unknown. */
 export const UNKNOWN_OFFSET = -1;
 
-export function previewOf({ identity = {}, offsets, refusal }: Plan): Preview {
+export function previewOf({ identity, expected, offsets, refusal }: Plan): Preview {
+  return { digests: digestsOf({ ...expected, ...identity }), offsets, isRejected: refusal !== undefined };
+}
+
+function digestsOf(identity: Identity = {}): Preview['digests'] {
   const digestOf = (value: unknown): string =>
     createHash('sha256')
       .update(stringifyWithBigints([value]))
       .digest('base64url')
       .slice(0, DIGEST_CHARS);
-  return {
-    digests: Object.fromEntries(Object.entries(identity).map(([name, value]) => [name, digestOf(value)])),
-    offsets,
-    isRejected: refusal !== undefined,
-  };
+  return Object.fromEntries(Object.entries(identity).map(([name, value]) => [name, digestOf(value)]));
 }
 
 /**
@@ -34,7 +34,7 @@ export function previewOf({ identity = {}, offsets, refusal }: Plan): Preview {
  * with the rest.
  */
 export function whyOutdated(preview: Preview, current: Plan, remedy: string): SluiceError | undefined {
-  const [name] = Object.entries(previewOf(current).digests).find(([key, now]) => preview.digests[key] !== now) ?? [];
+  const [name] = Object.entries(digestsOf(current.identity)).find(([key, now]) => preview.digests[key] !== now) ?? [];
   if (name === undefined && !(preview.isRejected && current.refusal === undefined)) return undefined;
   // A preview that was harmless or rejected identifies nothing, so the first difference need not be what has changed.
   const changed = name === undefined || Object.keys(preview.digests).length === 0 ? 'the effect of this action' : name;

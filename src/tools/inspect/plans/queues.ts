@@ -6,7 +6,7 @@ import { findGroup } from '../../../client/admin/reset-offsets.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import type { TopicInfo } from '../../../client/cluster/metadata-cache.ts';
 import { Admin } from '../../../client/public/admin/admin.ts';
-import type { CreateQueueOptions } from '../../../client/queue/admin/queues.ts';
+import { type CreateQueueOptions, readRateLimit } from '../../../client/queue/admin/queues.ts';
 import type { RateLimit } from '../../../client/queue/queue.ts';
 import {
   checkQueueOptions,
@@ -105,21 +105,39 @@ async function whyNoQueue(
   return rejectionOf(validate());
 }
 
-export function planPause(group: string): Plan {
+export async function planPause(cluster: Cluster, group: string): Promise<Plan> {
   return {
     action: `pause group ${group}`,
     consequences: ['The queue keeps accepting jobs but stops delivering them.', AFTER_PAUSE],
+    refusal: await missingAlterConfigs(cluster, group),
   };
 }
 
-export function planResume(group: string): Plan {
-  return { action: `resume group ${group}`, consequences: ['Its workers receive jobs again.'] };
-}
-
-export function planRateLimit(group: string, limit: RateLimit | undefined): Plan {
-  if (limit === undefined) return { action: `remove the rate limit of group ${group}` };
+export async function planResume(cluster: Cluster, group: string): Promise<Plan> {
   return {
-    action: `limit group ${group} to ${formatRateLimit(limit)}`,
-    consequences: ['The limit is shared by all workers.'],
+    action: `resume group ${group}`,
+    consequences: ['Its workers receive jobs again.'],
+    refusal: await missingAlterConfigs(cluster, group),
   };
+}
+
+export async function planRateLimit(cluster: Cluster, group: string, limit: RateLimit | undefined): Promise<Plan> {
+  const current = await readRateLimit(cluster, group).catch(recoverWith(undefined));
+  return {
+    action: limit ? `limit group ${group} to ${formatRateLimit(limit)}` : `remove the rate limit of group ${group}`,
+    consequences: [
+      ...(current ? [`The current limit is ${formatRateLimit(current)}.`] : []),
+      ...(limit ? ['The limit is shared by all workers.'] : []),
+    ],
+    refusal: await missingAlterConfigs(cluster, group),
+    identity: { [`the rate limit of group ${group}`]: current },
+  };
+}
+
+/** The dry run of SluiceDefineQueue does not check this permission, so validate a config change instead. */
+async function missingAlterConfigs(cluster: Cluster, group: string): Promise<string | undefined> {
+  const change = { type: 'group', name: group, set: { 'sluice.queue.paused': 'false' } } as const;
+  const [outcome] = await new Admin(cluster).alterConfigs([change], { validateOnly: true }).catch(recoverWith([]));
+  const isDenied = outcome?.ok === false && outcome.error.code === 'GROUP_AUTHORIZATION_FAILED';
+  return isDenied ? `you lack the AlterConfigs permission on group ${group}` : undefined;
 }

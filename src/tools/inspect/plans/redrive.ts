@@ -6,6 +6,7 @@ import { extentsOf, type ListedDeadLetter, listDeadLetters } from '../../../clie
 import { MAX_LISTED_DEAD_LETTERS } from '../../../client/queue/admin/limits.ts';
 import { alreadyHandled, type RedriveGuards } from '../../../client/queue/admin/redrive.ts';
 import { RedriveDestinations } from '../../../client/queue/admin/redrive-destinations.ts';
+import { redriveGroupOf } from '../../../client/queue/admin/redrive-progress.ts';
 import type { DeadLetterPosition, RedriveRequest } from '../../../client/queue/admin/redrive-request.ts';
 import type { SluiceError } from '../../../common/base/errors.ts';
 import { formatCounted } from '../../../common/base/text/quantities.ts';
@@ -16,6 +17,7 @@ import { readersOf, topicsOf } from './data-loss.ts';
 import { nameList } from './name-list.ts';
 import type { Plan } from './plan.ts';
 import { topicIdentity, UNKNOWN_OFFSET } from './preview.ts';
+import { missingRead, missingWrite } from './rejections.ts';
 
 interface RedrivePlan extends Plan {
   /** With `onlyPending`, the selected dead letters that were already handled. */
@@ -53,6 +55,7 @@ export async function planRedrive(
     targets: chosen.map((place) => ({ id: deadLetterIdOf(place) })),
     consequences: skip ? [SKIPS] : [RUNS_AGAIN, ...(await otherReaders(cluster, group, destinations))],
     warnings: chosen === records ? warnings : [],
+    refusal: await missingPermission(cluster, from, destinations),
     errors: onlyPending ? handled.map(alreadyHandled) : [],
     identity: await topicIdentity(cluster, [topic, ...destinations]),
   };
@@ -75,9 +78,8 @@ async function planAll(cluster: Cluster, request: Request): Promise<Plan> {
       const count = formatCounted(length, 'dead letter');
       return `${skip ? `This skips ${count}` : `This leaves ${count} pending`}: ${reason}.`;
     });
-  const effects = skip
-    ? [SKIPS]
-    : [RUNS_AGAIN, ...(await otherReaders(cluster, group, isComplete ? topics : destinations.topics))];
+  const reached = isComplete ? topics : destinations.topics;
+  const effects = skip ? [SKIPS] : [RUNS_AGAIN, ...(await otherReaders(cluster, group, reached))];
   const letters = skip ? [...refused.keys()] : allowed;
   const count = `${isComplete ? '' : 'at least '}${formatCounted(letters.length, 'dead letter')}`;
   const shown = letters.length > MAX_SHOWN_DEAD_LETTERS ? ` (the newest ${MAX_SHOWN_DEAD_LETTERS} are shown)` : '';
@@ -91,9 +93,14 @@ async function planAll(cluster: Cluster, request: Request): Promise<Plan> {
     action: `${actionOf(request, count)}${shown}`,
     ...((targets.length > 0 || (isComplete && refused.size === 0)) && { targets }),
     consequences: [...effects, ...refusals],
+    refusal: await missingPermission(cluster, from, skip ? [] : reached),
     identity,
     offsets,
   };
+}
+
+async function missingPermission(cluster: Cluster, from: string, destinations: Iterable<string>) {
+  return (await missingWrite(cluster, [...destinations])) ?? missingRead(cluster, redriveGroupOf(from));
 }
 
 function actionOf({ group, skip }: RedriveRequest, count: string): string {
@@ -122,7 +129,8 @@ async function sortOut(
   return { allowed, topics, refused };
 }
 
-async function otherReaders(cluster: Cluster, group: string, topics: ReadonlySet<string>): Promise<string[]> {
+/** Names the other groups that receive records which `group` sends again. */
+export async function otherReaders(cluster: Cluster, group: string, topics: ReadonlySet<string>): Promise<string[]> {
   if (topics.size === 0) return [];
   const others = (await readersOf(cluster, [...topics])).groups.filter(({ id }) => id !== group);
   const reached = [...topics].flatMap((topic) => {

@@ -3,17 +3,22 @@
 import { checked } from '../../../client/base/arguments.ts';
 import { shortText } from '../../../client/queue/job-record.ts';
 import type { ScheduleInfo, ScheduleTimes } from '../../../client/queue/queue.ts';
-import { checkScheduleSize, checkTimes } from '../../../client/queue/schedules.ts';
-import { messageOf, recoverWith } from '../../../common/base/errors.ts';
+import { QueueLeaders } from '../../../client/queue/queue-leaders.ts';
+import {
+  checkScheduleSize,
+  checkTimes,
+  type StoredSchedule,
+  storedSchedules,
+} from '../../../client/queue/schedules.ts';
+import { messageOf } from '../../../common/base/errors.ts';
 import { MAX_SCHEDULES } from '../../../common/protocol/apis/job-limits.ts';
 import { JOB_NAME_HEADER } from '../../../common/records/job-headers.ts';
 import { checkNewTimes } from '../../../server/queues/jobs/schedule-times.ts';
-import { deniedTopics } from '../cluster/allowed-operations.ts';
 import type { NamedQueue } from '../job-search.ts';
-import { scheduleNotFound, withQueue } from '../jobs.ts';
+import { requireQueue, scheduleNotFound } from '../jobs.ts';
 import type { Identity, Plan } from './plan.ts';
 import { topicIdentity } from './preview.ts';
-import { rejectionOf } from './rejections.ts';
+import { missingWrite, rejectionOf } from './rejections.ts';
 
 /** The CLI also prints this note after the change. */
 export const AFTER_UNSCHEDULE = 'An application that declares it will recreate it.';
@@ -41,7 +46,9 @@ export async function planSchedule(
     refusal:
       (await rejectionOf(checkDeclaration(queue.topic, name, declaration))) ??
       whyInvalidCron(queue, declaration.times, known) ??
-      (isFull ? `a queue can have at most ${MAX_SCHEDULES} schedules` : await missingWrite(queue)),
+      (isFull
+        ? `a queue can have at most ${MAX_SCHEDULES} schedules`
+        : await missingWrite(queue.cluster, [queue.topic])),
     identity: await identityOf(queue, name, known),
   };
 }
@@ -59,10 +66,10 @@ async function checkDeclaration(topic: string, name: string, { times, encode }: 
 function whyInvalidCron(
   { cluster }: NamedQueue,
   times: ScheduleTimes,
-  known: ScheduleInfo | undefined,
+  known: StoredSchedule | undefined,
 ): string | undefined {
   const { cron, timeZone = 'UTC' }: Pick<ScheduleInfo, 'cron' | 'timeZone' | 'everyMs'> = times;
-  if (cron === undefined || (known?.cron === cron && known.timeZone === timeZone)) return undefined;
+  if (cron === undefined || (known?.cron === cron && (known.timeZone ?? 'UTC') === timeZone)) return undefined;
   try {
     checkNewTimes({ cron, timeZone, everyMs: 0 }, cluster.dependencies.clock.wallMs());
     return undefined;
@@ -71,31 +78,27 @@ function whyInvalidCron(
   }
 }
 
-async function missingWrite({ cluster, topic }: NamedQueue): Promise<string | undefined> {
-  const denied = await deniedTopics(cluster, [topic], 'write').catch(recoverWith([]));
-  return denied.length === 0 ? undefined : `you lack the Write permission on ${topic}`;
-}
-
 export async function planUnschedule(queue: NamedQueue, name: string): Promise<Plan> {
   const known = (await schedulesOf(queue)).find((each) => each.name === name);
   if (known === undefined) throw scheduleNotFound(name);
   return {
     action: `remove the schedule ${name} of queue ${queue.topic}`,
     consequences: ['Jobs that the schedule has already added are kept.', AFTER_UNSCHEDULE],
-    refusal: await missingWrite(queue),
+    refusal: await missingWrite(queue.cluster, [queue.topic]),
     identity: await identityOf(queue, name, known),
   };
 }
 
-function schedulesOf({ cluster, topic, group }: NamedQueue): Promise<ScheduleInfo[]> {
-  return withQueue(cluster, topic, group, (jobs) => jobs.schedules());
+async function schedulesOf({ cluster, topic, group }: NamedQueue): Promise<readonly StoredSchedule[]> {
+  await requireQueue(cluster, topic, group);
+  return storedSchedules(new QueueLeaders(cluster, topic, group));
 }
 
 async function identityOf(
   { cluster, topic }: NamedQueue,
   name: string,
-  known: ScheduleInfo | undefined,
+  known: StoredSchedule | undefined,
 ): Promise<Identity> {
-  const times = known && [known.cron, known.timeZone, known.everyMs];
-  return { ...(await topicIdentity(cluster, [topic])), [`schedule ${name}`]: times };
+  const declared = known && [known.cron, known.timeZone, known.everyMs, known.skipIfUnfinished, known.jobCrc];
+  return { ...(await topicIdentity(cluster, [topic])), [`schedule ${name}`]: declared };
 }

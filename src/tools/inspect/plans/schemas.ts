@@ -120,10 +120,20 @@ function maySelect(subject: string, topic: string, field: 'key' | 'value', confi
   return subject.startsWith(`${topic}-`) && !subject.includes('-', topic.length + 1);
 }
 
-/** Some registries do not support modes. */
-export async function whyReadOnly(registry: RegistryClient, subject: string | undefined): Promise<string | undefined> {
-  const mode = await registry.mode(subject, { defaultToGlobal: true }).catch(recoverWith(undefined));
+/** Whether the subject's mode rules out a new schema without an explicit ID. */
+export async function whyNoRegistration(registry: RegistryClient, subject: string): Promise<string | undefined> {
+  if ((await modeOf(registry, subject)) !== 'IMPORT') return whyReadOnly(registry, subject);
+  return `${subject} is in IMPORT mode, which accepts only schemas with an ID`;
+}
+
+async function whyReadOnly(registry: RegistryClient, subject: string | undefined): Promise<string | undefined> {
+  const mode = await modeOf(registry, subject);
   return mode?.startsWith('READONLY') ? `${subject ?? 'the registry'} is in read-only mode` : undefined;
+}
+
+/** Some registries do not support modes. */
+function modeOf(registry: RegistryClient, subject: string | undefined): Promise<string | undefined> {
+  return registry.mode(subject, { defaultToGlobal: true }).catch(recoverWith(undefined));
 }
 
 async function whyReferenced(

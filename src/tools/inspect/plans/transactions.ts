@@ -1,7 +1,10 @@
 /** Plans for the abort of transactions. */
 import { describeTransaction, producerOfTransaction } from '../../../client/admin/transactions.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
 import type { TopicPartition } from '../../../common/base/units.ts';
+import { allowedClusterOperations } from '../cluster/allowed-operations.ts';
+import { missingAlterPermission } from './cluster-access.ts';
 import type { Plan } from './plan.ts';
 import { topicIdentity } from './preview.ts';
 
@@ -45,10 +48,12 @@ export async function planHangingAbort(
   { topic, partition, startOffset }: TopicPartition & { readonly startOffset: number },
 ): Promise<Plan> {
   const { producerId } = await producerOfTransaction(cluster, { topic, partition }, startOffset);
+  const allowed = await allowedClusterOperations(cluster).catch(recoverWith(undefined));
   return {
     action: 'abort this transaction, without telling its coordinator',
     targets: [{ topic, partition, startOffset, producerId }],
     consequences: [HIDDEN_RECORDS],
+    refusal: allowed?.includes('clusterAction') ? undefined : await missingAlterPermission(cluster),
     identity: { ...(await topicIdentity(cluster, [topic])), 'the producer of the transaction': producerId },
   };
 }

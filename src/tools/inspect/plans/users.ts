@@ -41,13 +41,12 @@ export async function planPassword(cluster: Cluster, credential: Credential): Pr
     );
   const inherited = existing?.length === 0 ? await aclsOf(cluster, name).catch(recoverWith([])) : [];
   if (inherited.length > 0) warnings.push(`The new user ${name} inherits ${countedAcls(inherited)}.`);
-  const change =
-    replaces || existing === undefined
-      ? `replace the password of the user ${name}`
-      : `give the user ${name} a password`;
+  const isReplacement = replaces || existing === undefined;
+  const change = isReplacement ? `replace the password of the user ${name}` : `give the user ${name} a password`;
   return {
     action: existing?.length === 0 ? `create the user ${name}` : change,
     targets: [{ name, mechanism }],
+    consequences: isReplacement ? [`Web console sessions that ${name} began with the old password end.`] : [],
     warnings: [...spaceWarnings(name), ...warnings],
     refusal: await missingAlterPermission(cluster),
     replaces,

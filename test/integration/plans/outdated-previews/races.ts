@@ -262,6 +262,21 @@ export const RACES: readonly Race[] = [
     check: hasOffsets(3n),
   },
   {
+    title: 'the group is rewound to before the new offset',
+    requests: [['POST /groups/NAME/offsets', { ...RESET[1], to: 'offset:2' }]],
+    commands: ['groups reset-offsets NAME --topic NAME --to-offset 2 --execute'],
+    prepare: all(TOPIC, RESET_LINE),
+    meanwhile: all('groups reset-offsets NAME --topic NAME --to-earliest --execute'),
+    refused: outdated('the offset of \\S+'),
+  },
+  {
+    title: 'records arrive for a group that has read all others',
+    requests: [RESET],
+    prepare: all(TOPIC, RESET_LINE),
+    meanwhile: all('produce NAME'),
+    check: hasOffsets(3n),
+  },
+  {
     title: 'the group is deleted',
     requests: [RESET],
     commands: [RESET_LINE],
@@ -394,6 +409,17 @@ export const RACES: readonly Race[] = [
     commands: ['queues cancel NAME a'],
     prepare: QUEUE,
     meanwhile: all('queues retry NAME a', 'queues add NAME {}'),
+    check: shows('queues job NAME a', /cancelled/),
+  },
+  {
+    title: 'the waiting job is attempted',
+    requests: [['POST /queues/NAME/cancel', { ids: ['a'] }]],
+    prepare: all('queues create NAME --backoff 1h', 'queues add NAME {} --id a'),
+    meanwhile: async (site, name) => {
+      await using queue = site.client.queue(name);
+      void queue.process(() => Promise.reject(new Error('broken')), { onError: () => undefined });
+      await until('queues job NAME a', /retrying/)(site, name);
+    },
     check: shows('queues job NAME a', /cancelled/),
   },
   {

@@ -13,6 +13,7 @@ import {
 } from '../../../../common/protocol/apis/sluice-jobs.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import type { Encodable } from '../../../../common/protocol/schema.ts';
+import { storedCrc } from '../../../../common/records/batch.ts';
 import { ResourceType } from '../../../../common/security/acl-types.ts';
 import { Operation } from '../../../../common/security/operations.ts';
 import type { JobLedger } from '../../../queues/jobs/job-ledger.ts';
@@ -122,7 +123,7 @@ async function act(call: Call): Promise<Result> {
       await waitForJobs(call);
       return { jobs: await queries.describe(queries.find(ids), { withRecords: false }) };
     case JobAction.schedules:
-      return { schedules: ledger.schedules.list() };
+      return { schedules: ledger.schedules.list().map((each) => ({ ...each, jobCrc: storedCrc(each.record!, 0) })) };
     case JobAction.cancel: {
       const cancelled = charged(call, () => queries.cancel(ids));
       const errorMessage = 'the job waits behind a full queue or an open transaction';

@@ -11,6 +11,7 @@ import {
   resettableOffsets,
 } from '../../../../client/admin/reset-offsets.ts';
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
+import { wrapInt64 } from '../../../../common/base/bytes/int64.ts';
 import { systemClock } from '../../../../common/base/clock.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
@@ -57,8 +58,13 @@ export async function resetOffsets(group: string, options: ResetOffsetsOptions):
   }
   // The recheck only looks for conflicts. The offsets that are committed are those that the user saw.
   const makePlan = async (_: boolean, isRecheck = false) => {
-    const { exists, isShare } = isRecheck ? await read() : offsets;
-    return planReset(cluster, { group, exists, isShare, target }, changes);
+    const { exists, isShare, committed: latest } = isRecheck ? await read() : offsets;
+    const current = new Map(latest.map((each) => [partitionName(each.topic, each.partition), wrapInt64(each.offset)]));
+    const updated = changes.map((each) => ({
+      ...each,
+      current: current.get(partitionName(each.topic, each.partition)),
+    }));
+    return planReset(cluster, { group, exists, isShare, target }, updated);
   };
   if (changes.length > 0) await confirm(options, makePlan, 'terminal', 'warn');
   if (options.execute) {

@@ -1,5 +1,6 @@
 /** `sluice queues create`, `pause`, `resume` and `limit` */
 
+import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import { createQueue } from '../../../../client/queue/queue-setup.ts';
 import { type QueueAction, requireGroup } from '../../../inspect/jobs.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
@@ -19,6 +20,7 @@ import { duration } from '../../input/times.ts';
 import { countIfSet, durationIfSet, onQueue, printDone, type QueueFlags } from './queue-flags.ts';
 
 type ChangeFlags = QueueFlags & SafetyOptions;
+type GroupPlanner = (cluster: Cluster, group: string) => Promise<Plan>;
 
 interface CreateFlags extends ChangeFlags {
   readonly partitions?: string;
@@ -55,13 +57,13 @@ export async function create(queue: string, flags: CreateFlags): Promise<void> {
 
 export async function pause(queue: string, flags: ChangeFlags): Promise<void> {
   const { group = queue } = flags;
-  if (!(await onGroup(queue, flags, planPause(group), (jobs) => jobs.pause()))) return;
+  if (!(await onGroup(queue, flags, planPause, (jobs) => jobs.pause()))) return;
   printDone(flags, { queue, group, isPaused: true }, `Paused group ${group}. ${AFTER_PAUSE}`);
 }
 
 export async function resume(queue: string, flags: ChangeFlags): Promise<void> {
   const { group = queue } = flags;
-  if (!(await onGroup(queue, flags, planResume(group), (jobs) => jobs.resume()))) return;
+  if (!(await onGroup(queue, flags, planResume, (jobs) => jobs.resume()))) return;
   printDone(flags, { queue, group, isPaused: false }, `Resumed group ${group}.`);
 }
 
@@ -70,20 +72,20 @@ export async function limit(queue: string, max: string, flags: ChangeFlags & { r
   const rateLimit =
     max === 'off' ? undefined : { max: wholeNumber('the limit', max, 1), perMs: duration('--per', flags.per) };
   const text = rateLimit === undefined ? 'no rate limit' : `a limit of ${formatRateLimit(rateLimit)}`;
-  const plan = planRateLimit(group, rateLimit);
+  const plan: GroupPlanner = (cluster) => planRateLimit(cluster, group, rateLimit);
   if (!(await onGroup(queue, flags, plan, (_, setup) => setup.setRateLimit(rateLimit ?? false)))) return;
   printDone(flags, { queue, group, rateLimit }, `Group ${group} has ${text}.`);
 }
 
 /** Applies a change to the queue's group, and returns false for a dry run. */
-function onGroup(queue: string, flags: ChangeFlags, plan: Plan, change: QueueAction<void>): Promise<boolean> {
+function onGroup(queue: string, flags: ChangeFlags, plan: GroupPlanner, change: QueueAction<void>): Promise<boolean> {
   const { group = queue } = flags;
   return onQueue(queue, flags, async (jobs, setup, cluster) => {
     await requireGroup(
       { cluster, topic: queue, group },
       `Specify its workers' group with --group. If it has never had a worker, first run sluice queues create ${queue}`,
     );
-    if (!(await approve(flags, () => plan))) return false;
+    if (!(await approve(flags, () => plan(cluster, group)))) return false;
     await change(jobs, setup, cluster);
     return true;
   });

@@ -6,7 +6,7 @@ import type { SchemaReference, SchemaTypeName } from '../../../../client/schemas
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { visibleLines } from '../../../../common/base/text/visible-text.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
-import { planRegistration, whyReadOnly } from '../../../inspect/plans/schemas.ts';
+import { planRegistration, whyNoRegistration } from '../../../inspect/plans/schemas.ts';
 import type { RegistryFlags } from '../../connection/connection-options.ts';
 import { withRegistry } from '../../connection/open-registry.ts';
 import { ExitCode } from '../../exit-codes.ts';
@@ -31,19 +31,21 @@ interface CheckOptions extends ProposalOptions {
 export function registerSchema(subject: string, path: string, options: ProposalOptions & SafetyOptions): Promise<void> {
   return withProposal(subject, path, options, async (proposal, registry) => {
     const { main, newImports } = proposal;
+    const warnings: string[] = [];
     // Check everything first, so that a rejected schema does not leave its imports registered.
     for (const file of newImports.length === 0 && !options.dryRun ? [] : [...newImports, main]) {
-      const { isCompatible, messages } = await proposal.check(file);
+      const { isCompatible, messages, warnings: found = [] } = await proposal.check(file);
+      warnings.push(...found);
       if (isCompatible) continue;
       const lines = [`${file.path} is not compatible with ${file.subject}, so nothing was registered`, ...messages];
       throw new SluiceError('SCHEMA_INCOMPATIBLE', lines.join('\n  '));
     }
     const targets = [...newImports, main].map((file) => ({ file: file.path, subject: file.subject }));
     const makePlan = async () => {
-      const refusal = await whyReadOnly(registry, subject);
+      const refusal = await whyNoRegistration(registry, subject);
       // A read-only registry still returns the ID of a schema that is already registered.
       const isKnown = refusal !== undefined && (await proposal.isRegistered(main));
-      return { ...planRegistration(targets), refusal: isKnown ? undefined : refusal };
+      return { ...planRegistration(targets), warnings, refusal: isKnown ? undefined : refusal };
     };
     if (!(await approve(options, makePlan))) return;
     for (const file of [...newImports, main]) {

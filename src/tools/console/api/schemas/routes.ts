@@ -14,7 +14,7 @@ import {
   planRegistration,
   planSchemaDeletion,
   planSchemaSettings,
-  whyReadOnly,
+  whyNoRegistration,
 } from '../../../inspect/plans/schemas.ts';
 import type {
   ChangedLine,
@@ -34,7 +34,7 @@ import type {
   TopicSchemas,
 } from '../api-types.ts';
 import type { ApiRequest, Route } from '../route.ts';
-import type { UserSchemas } from './user-schemas.ts';
+import type { SubjectOperation, UserSchemas } from './user-schemas.ts';
 
 export const schemaRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/subjects', handle: listSubjects },
@@ -43,21 +43,24 @@ export const schemaRoutes: readonly Route[] = [
   {
     method: 'PATCH',
     path: '/api/subjects/:name',
-    plan: ofSubject(({ schemas, params, body }) =>
-      schemas.ask((registry) => planSchemaSettings(registry, params['name'], settingsIn(body))),
-    ),
+    plan: needing('alterConfigs', ofSubject(planOfSettings)),
     handle: changeSubject,
   },
-  { method: 'DELETE', path: '/api/subjects/:name', plan: planDeletion, handle: deleteSchemas },
+  { method: 'DELETE', path: '/api/subjects/:name', plan: needing('delete', planDeletion), handle: deleteSchemas },
   { method: 'POST', path: '/api/subjects/:name/check', plan: 'changes nothing', handle: checkSchema },
   {
     method: 'POST',
     path: '/api/subjects/:name/versions',
-    plan: ofSubject(planOfRegistration),
+    plan: needing('write', ofSubject(planOfRegistration)),
     handle: registerSchema,
   },
   { method: 'GET', path: '/api/subjects/:name/versions/:version', handle: readVersion },
-  { method: 'DELETE', path: '/api/subjects/:name/versions/:version', plan: planDeletion, handle: deleteSchemas },
+  {
+    method: 'DELETE',
+    path: '/api/subjects/:name/versions/:version',
+    plan: needing('delete', planDeletion),
+    handle: deleteSchemas,
+  },
   { method: 'GET', path: '/api/subjects/:name/differences', handle: compareVersions },
   { method: 'GET', path: '/api/topics/:name/schemas', handle: readTopicSchemas },
   { method: 'GET', path: '/api/topics/:name/example', handle: makeExample },
@@ -143,6 +146,17 @@ function ofSubject(makePlan: (request: ApiRequest) => Promise<Plan>): typeof mak
   };
 }
 
+function needing(operation: SubjectOperation, makePlan: (request: ApiRequest) => Promise<Plan>): typeof makePlan {
+  return async (request) => {
+    const plan = await makePlan(request);
+    return { ...plan, refusal: (await request.schemas.whyDenied(request.params['name']!, operation)) ?? plan.refusal };
+  };
+}
+
+function planOfSettings({ schemas, params, body }: ApiRequest): Promise<Plan> {
+  return schemas.ask((registry) => planSchemaSettings(registry, params['name'], settingsIn(body)));
+}
+
 function settingsIn(body: unknown): ChangeSubjectRequest {
   const { compatibility, mode } = checkedBody<ChangeSubjectRequest>(body, {}, { compatibility: text, mode: text });
   if (compatibility === undefined && mode === undefined) throw invalidRequest('compatibility or mode is required');
@@ -208,9 +222,12 @@ function planOfRegistration({ schemas, params, body }: ApiRequest): Promise<Plan
   return schemas.ask(async (registry) => {
     const plan = planRegistration([{ subject }]);
     if (await registry.find(subject, schema).catch(recoverWith(undefined))) return { ...plan, targets: [] };
-    return validated({ ...plan, refusal: await whyReadOnly(registry, subject) }, async () => {
-      const { isCompatible } = await registry.check(subject, schema);
-      if (!isCompatible) throw new SluiceError('SCHEMA_INCOMPATIBLE', `the schema is not compatible with ${subject}`);
+    const warnings: string[] = [];
+    return validated({ ...plan, warnings, refusal: await whyNoRegistration(registry, subject) }, async () => {
+      const verdict = await registry.check(subject, schema);
+      if (!verdict.isCompatible)
+        throw new SluiceError('SCHEMA_INCOMPATIBLE', `the schema is not compatible with ${subject}`);
+      warnings.push(...(verdict.warnings ?? []));
     });
   });
 }

@@ -13,8 +13,11 @@ import type { RegistryOptions } from '../../../../client/schemas/registry-option
 import type { SchemaVersion, SubjectVersion } from '../../../../client/schemas/registry-types.ts';
 import { BoundedMap } from '../../../../common/base/collections/bounded-map.ts';
 import { messageOf, recoverWith, SluiceError } from '../../../../common/base/errors.ts';
+import { Operation } from '../../../../common/security/operations.ts';
 import type { UserConnection } from '../../../../server/http/login/user-connection.ts';
 import { RequestError } from '../../../../server/http/request-error.ts';
+import { titleOf, topicOfSubject } from '../../../../server/registry/permissions.ts';
+import { deniedTopics } from '../../../inspect/cluster/allowed-operations.ts';
 import type { DecodedData, SchemaChoice, SchemaExample } from '../api-types.ts';
 import type { SchemaProcesses } from './schema-processes.ts';
 import type { DecodedParts, Job, Jobs, Lookup, Part, TopicFiles } from './worker-messages.ts';
@@ -35,6 +38,8 @@ export interface UserSchemasOptions {
   readonly hasLoggedIn: boolean;
 }
 
+export type SubjectOperation = 'write' | 'delete' | 'alterConfigs';
+
 type Connection = Pick<UserConnection, 'cluster' | 'target' | 'guard'>;
 
 /** A user is waiting for the page. */
@@ -44,6 +49,7 @@ const CACHE_MS = 10_000;
 const MAX_CACHED = 1000;
 /** The maximum number of schemas that a worker parses to find one message type. */
 const MAX_CANDIDATES = 10;
+const NOT_FORWARDED = 'your credentials are not forwarded to the registry';
 
 let scopes = 0;
 
@@ -93,21 +99,29 @@ export class UserSchemas {
 
   /** Like `ask`, for an operation that changes the registry. */
   async change<T>(operation: (registry: RegistryClient) => Promise<T>): Promise<T> {
-    const { sources, hasLoggedIn } = this.#options;
-    if (hasLoggedIn && sources.registry !== undefined && !sources.sharesLogin) {
+    if (this.#isReadOnly()) {
       const remedy = 'Use sluice schemas, or a console with --registry-login.';
-      throw new RequestError(
-        403,
-        'READ_ONLY',
-        'Schemas are read-only, because your credentials are not forwarded to the registry.',
-        remedy,
-      );
+      throw new RequestError(403, 'READ_ONLY', `Schemas are read-only, because ${NOT_FORWARDED}.`, remedy);
     }
     try {
       return await this.ask(operation);
     } finally {
       this.#cache = this.#emptyCache(Number.NEGATIVE_INFINITY);
     }
+  }
+
+  /** Why the user is known not to be allowed a change of the subject. Only the built-in registry follows topic ACLs. */
+  async whyDenied(subject: string, operation: SubjectOperation): Promise<string | undefined> {
+    if (this.#isReadOnly()) return NOT_FORWARDED;
+    if (this.#options.sources.registry !== undefined) return undefined;
+    const topics = [topicOfSubject(subject)];
+    const [denied] = await deniedTopics(this.#connection.cluster, topics, operation).catch(recoverWith([]));
+    return denied && `you lack the ${titleOf(Operation[operation])} permission on topic ${denied}`;
+  }
+
+  #isReadOnly(): boolean {
+    const { sources, hasLoggedIn } = this.#options;
+    return hasLoggedIn && sources.registry !== undefined && !sources.sharesLogin;
   }
 
   /** Returns the subjects of all contexts, sorted. */

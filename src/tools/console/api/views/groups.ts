@@ -240,7 +240,7 @@ async function resetOffsets(request: ApiRequest): Promise<OffsetReset[]> {
 }
 
 async function planOfReset(request: ApiRequest): Promise<Plan> {
-  const reset = await resetOf(request);
+  const reset = await resetOf(request, previewIn(request)?.offsets);
   return planReset(request.cluster, reset, reset.planned);
 }
 

@@ -70,19 +70,19 @@ export const jobRoutes: readonly Route[] = [
   {
     method: 'POST',
     path: '/api/queues/:id/pause',
-    plan: (request) => planOfGroup(request, planPause(request.params['id']!)),
+    plan: (request) => planOfGroup(request, planPause),
     handle: (request) => changeGroup(request, (queue) => queue.pause()),
   },
   {
     method: 'POST',
     path: '/api/queues/:id/resume',
-    plan: (request) => planOfGroup(request, planResume(request.params['id']!)),
+    plan: (request) => planOfGroup(request, planResume),
     handle: (request) => changeGroup(request, (queue) => queue.resume()),
   },
   {
     method: 'POST',
     path: '/api/queues/:id/limit',
-    plan: (request) => planOfGroup(request, planRateLimit(request.params['id']!, limitOf(request.body))),
+    plan: (request) => planOfGroup(request, (cluster, group) => planRateLimit(cluster, group, limitOf(request.body))),
     handle: limit,
   },
   { method: 'GET', path: '/api/queues/:id/jobs', handle: listJobs },
@@ -132,8 +132,10 @@ function onQueue<T>({ cluster, params, query }: ApiRequest, action: QueueAction<
   return withQueue(cluster, query.get('topic') ?? params['id']!, params['id'], action);
 }
 
-async function planOfGroup(request: ApiRequest, plan: Plan): Promise<Plan> {
-  const identity = await topicIdentity(request.cluster, [queueOf(request).topic]);
+async function planOfGroup(request: ApiRequest, makePlan: typeof planPause): Promise<Plan> {
+  const { cluster, topic, group } = queueOf(request);
+  const plan = await makePlan(cluster, group);
+  const identity = { ...(await topicIdentity(cluster, [topic])), ...plan.identity };
   return validated({ ...plan, identity }, () => changeGroup(request, () => Promise.resolve()));
 }
 

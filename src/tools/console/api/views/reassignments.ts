@@ -18,6 +18,7 @@ import {
   readCordonedBrokers,
   replicaSizes,
 } from '../../../inspect/cluster/replica-sizes.ts';
+import { missingAlterPermission } from '../../../inspect/plans/cluster-access.ts';
 import type { Plan } from '../../../inspect/plans/plan.ts';
 import { planCancellation, planReassignment, runningReassignments } from '../../../inspect/plans/reassignments.ts';
 import { readReassignmentProgress } from '../../../inspect/views/reassignment-progress.ts';
@@ -53,7 +54,8 @@ function reassignmentsIn(body: unknown): ReassignRequest['moves'] {
 
 async function planReassignments({ admin, cluster, body }: ApiRequest): Promise<Plan> {
   const wanted = reassignmentsIn(body);
-  if (wanted.every(({ replicas }) => replicas === null)) return planCancellation(admin, wanted);
+  if (wanted.every(({ replicas }) => replicas === null))
+    return { ...(await planCancellation(admin, wanted)), refusal: await missingAlterPermission(cluster) };
   const names = [...new Set(wanted.map(({ topic }) => topic))];
   const [described, directories] = await Promise.all([admin.describeTopics(names), logDirectoriesOf(cluster, names)]);
   const current = new Map(

@@ -242,6 +242,8 @@ export function SearchInput({ label, value, onInput }: SearchInputProps) {
 export interface MenuItem {
   readonly label: string;
   readonly isDangerous?: boolean;
+  /** Disables the item, and is shown below its label. */
+  readonly whyDisabled?: string | undefined;
   readonly onClick: () => void;
 }
 
@@ -281,18 +283,22 @@ function MenuItems({ items, onClose }: { items: readonly MenuItem[]; onClose: ()
   };
   return (
     <div class="items" role="menu" tabIndex={-1} onKeyDown={move}>
-      {items.map(({ label, isDangerous, onClick }) => (
+      {items.map(({ label, isDangerous, whyDisabled, onClick }) => (
         <button
           key={label}
           type="button"
           role="menuitem"
           class={isDangerous ? 'danger' : undefined}
+          // Unlike `disabled`, this lets the keyboard and screen readers reach the reason.
+          aria-disabled={whyDisabled !== undefined}
           onClick={() => {
+            if (whyDisabled !== undefined) return;
             onClose();
             onClick();
           }}
         >
           {label}
+          {whyDisabled !== undefined && <div class="small">{whyDisabled}</div>}
         </button>
       ))}
     </div>

@@ -1,10 +1,13 @@
 import type { Plan, Target } from '../../../inspect/plans/plan.ts';
+import type { ApiError } from '../browser/api.ts';
 import type { PlanState } from '../browser/plan.ts';
 import { visibleText } from '../model/visible-text.ts';
 import { Button } from './controls.tsx';
 import { Message } from './messages.tsx';
 
 const MAX_SHOWN_TARGETS = 200;
+/** Errors that the change itself would meet too. An outage may end, and a preview can need more permissions than its change. */
+const REJECTIONS = /^(INVALID_(ARGUMENT|OPTION|REQUEST)|UNKNOWN_TOPIC_OR_PARTITION|NOT_A_QUEUE|\w+_NOT_FOUND)$/;
 
 /** Shows what a change would do, in the same words as the CLI. */
 export function PlanView({ plan, error, isPending, reload, hasOwnTable }: PlanState & { hasOwnTable: boolean }) {
@@ -14,15 +17,17 @@ export function PlanView({ plan, error, isPending, reload, hasOwnTable }: PlanSt
         <Warning lines={[`This change would be rejected: ${plan.refusal}.`]} onReload={reload} />
       )}
       {plan !== undefined && <Effects plan={plan} hasOwnTable={hasOwnTable} />}
-      {error !== undefined && (
-        <Warning
-          lines={['The change could not be previewed.', error.message, ...(error.remedy ? [error.remedy] : [])]}
-          onReload={reload}
-        />
-      )}
+      {error !== undefined && <Warning lines={failureLines(error)} onReload={reload} />}
       {isPending && (plan ?? error) === undefined && <p class="quiet">Previewing the change</p>}
     </div>
   );
+}
+
+function failureLines({ code, message, remedy }: ApiError): string[] {
+  const lines = REJECTIONS.test(code)
+    ? [`This change would be rejected: ${message.replace(/\.$/, '')}.`]
+    : ['The change could not be previewed.', message];
+  return remedy ? [...lines, remedy] : lines;
 }
 
 function Effects({ plan, hasOwnTable }: { plan: Plan; hasOwnTable: boolean }) {

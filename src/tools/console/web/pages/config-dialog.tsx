@@ -49,7 +49,8 @@ function ConfigForm({ type, resource, entry, onClose }: ConfigDialogProps) {
   const { value } = typedValue(name, text);
   const [isReset, setReset] = useState(false);
   // Brokers accept the balancer's configs only for the whole cluster.
-  const [isForAll, setForAll] = useState(name.startsWith('sluice.balancer.') && source !== 'broker');
+  const isClusterWide = source === 'all brokers' || (name.startsWith('sluice.balancer.') && source !== 'broker');
+  const [isForAll, setForAll] = useState(type === 'broker' && isClusterWide);
   const ofAll = synonyms.find((each) => each.source === 'all brokers' && each.name === name);
   const [target, current] = isForAll ? ['', ofAll?.value] : [resource, entry.value ?? ''];
   const change: ChangeConfigsRequest = isReset ? { reset: [name] } : { set: { [name]: value ?? text } };

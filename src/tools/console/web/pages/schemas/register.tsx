@@ -22,7 +22,8 @@ interface RegisterDialogProps {
 }
 
 export function RegisterDialog({ subject: given, base, onClose }: RegisterDialogProps) {
-  const [subject, setSubject] = useState(given ?? '');
+  const [typedSubject, setSubject] = useState('');
+  const subject = given ?? typedSubject.trim();
   const [type, setType] = useState(base?.type ?? 'AVRO');
   const [schema, setSchema] = useState(() => (base === undefined ? '' : readableSchema(base)));
   const [references, setReferences] = useState(base?.references ?? []);
@@ -59,7 +60,7 @@ export function RegisterDialog({ subject: given, base, onClose }: RegisterDialog
         <TextField
           label="Subject"
           hint="Serializers use TOPIC-value and TOPIC-key."
-          value={subject}
+          value={typedSubject}
           onInput={setSubject}
           isRequired
           hasFocus

@@ -12,6 +12,8 @@ import { SendDialog } from '../records/send.tsx';
 
 type Action = 'send' | 'import' | 'export' | 'partitions' | 'empty' | 'delete';
 
+const ONLY_COMPACTED = 'The topic is compacted, and its cleanup.policy does not include delete.';
+
 interface ActionProps {
   readonly topic: TopicDetails;
   readonly onClose: () => void;
@@ -21,7 +23,7 @@ export function TopicActions({ topic }: { topic: TopicDetails }) {
   const [action, setAction] = useState<Action>();
   const onClose = (): void => setAction(undefined);
   // Brokers reject DeleteRecords for compact-only topics.
-  const canEmpty = topic.retention === null || topic.retention.deletes || !topic.retention.compacts;
+  const whyDisabled = topic.retention?.compacts && !topic.retention.deletes ? ONLY_COMPACTED : undefined;
   if (!allowsChanges()) {
     return (
       <>
@@ -41,7 +43,7 @@ export function TopicActions({ topic }: { topic: TopicDetails }) {
           { label: 'Import records', onClick: () => setAction('import') },
           { label: 'Export records', onClick: () => setAction('export') },
           { label: 'Add partitions', onClick: () => setAction('partitions') },
-          ...(canEmpty ? [{ label: 'Delete all records', isDangerous: true, onClick: () => setAction('empty') }] : []),
+          { label: 'Delete all records', isDangerous: true, whyDisabled, onClick: () => setAction('empty') },
           { label: 'Delete topic', isDangerous: true, onClick: () => setAction('delete') },
         ]}
       />
