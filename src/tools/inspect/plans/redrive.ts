@@ -137,7 +137,7 @@ export async function otherReaders(cluster: Cluster, group: string, topics: Read
     const ids = others.filter((other) => topicsOf(other).includes(topic)).map(({ id }) => id);
     return ids.length === 0 ? [] : `Records that return to ${topic} also reach these groups: ${nameList(ids)}.`;
   });
-  const recipe = `To process them in ${group} alone, see "Repair one group only" in docs/guides/repairing-dead-letters.md.`;
+  const recipe = `To process them in ${group} alone, see "Repair one group only" in docs/guides/dead-letters.md.`;
   return reached.length === 0 ? [] : [...reached, recipe];
 }
 
