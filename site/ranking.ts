@@ -74,5 +74,5 @@ function boostDocument(id: string): number {
   if (id.startsWith('/docs/reference/faq.')) return 1.25;
   if (/^\/api\/(?!.*kafkajs)/.test(id)) return 0.4;
   if (!/^\/(docs\/(guides|runbooks|reference)\/|#)/.test(id)) return 0.3;
-  return /#row-|\/(cli|configuration|registry-api|[\w-]+-reference)\.html/.test(id) ? 0.6 : 1;
+  return /#row-|\/(cli|configuration|registry-api)\.html/.test(id) ? 0.6 : 1;
 }
