@@ -108,7 +108,9 @@ describe('the console of a restricted user', { skip: skipReason }, () => {
     const [orders] = await client.admin().describeTopics(['orders']);
     const other = nodes.ids.find((id) => id !== orders!.partitions[0]!.leader);
     const needed = 'Requires Describe permission on the cluster';
-    await visit(`/brokers/${other}/partitions`, 'The broker has no replicas that you can see');
+    await visit(`/brokers/${other}/partitions`, COVERAGE, 'The broker has no replicas that you can see');
+    await visit(`/brokers/${other}`, COVERAGE, 'Among the replicas visible to you');
+    await page.page.getByRole('region', { name: 'Disks' }).getByText(needed).waitFor();
     await visit('/topics/orders', needed, 'Requires DescribeConfigs permission on the topic');
     await page.open(served, '/');
     await page.page.getByRole('region', { name: 'Controllers' }).getByText(needed).waitFor();

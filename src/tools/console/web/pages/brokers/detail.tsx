@@ -5,6 +5,12 @@ import { type Fact, Facts, Metrics, Page, Section } from '../../components/page.
 import { type Column, Table } from '../../components/table.tsx';
 import { type Tab, Tabs } from '../../components/tabs.tsx';
 import { Badge, Name } from '../../components/text.tsx';
+import {
+  Coverage,
+  NEEDS_CLUSTER_PERMISSION,
+  useLacksClusterPermission,
+  useSeesAll,
+} from '../../components/visibility.tsx';
 import { formatBytes, formatCount } from '../../model/format.ts';
 import { buildUrl, type Query } from '../../model/url.ts';
 import { visibleText } from '../../model/visible-text.ts';
@@ -24,13 +30,17 @@ export function BrokerPage({ params }: { params: Query }) {
   const broker = useResource<BrokerDetails>(buildUrl(['api', 'brokers', id]));
   return (
     <Page title={`Broker ${id}`} parent={{ title: 'Brokers', href: '/brokers' }}>
-      <Tabs label="Broker" tabs={TABS} current={tab} path={['brokers', id]} resource={broker} />
+      <Tabs label="Broker" tabs={TABS} current={tab} path={['brokers', id]} resource={broker}>
+        {tab !== 'config' && <Coverage of={['topics']} />}
+      </Tabs>
     </Page>
   );
 }
 
 function BrokerOverview({ broker }: { broker: BrokerDetails }) {
   const missing = broker.partitionList.filter(({ isInSync }) => !isInSync).length;
+  const allClear = useSeesAll('topics') ? 'All replicas are in sync' : 'Among the replicas visible to you';
+  const lacksPermission = useLacksClusterPermission();
   return (
     <>
       <Metrics
@@ -40,10 +50,14 @@ function BrokerOverview({ broker }: { broker: BrokerDetails }) {
           {
             label: 'Not in sync',
             value: formatCount(missing),
-            note: missing === 0 ? 'All replicas are in sync' : 'Replicas that may be missing records',
+            note: missing === 0 ? allClear : 'Replicas that may be missing records',
             tone: missing === 0 ? undefined : 'warning',
           },
-          { label: 'Size', value: formatBytes(broker.bytes), note: 'Total of all replicas' },
+          {
+            label: 'Size',
+            value: formatBytes(broker.bytes),
+            note: lacksPermission ? NEEDS_CLUSTER_PERMISSION : 'Total of all replicas',
+          },
         ]}
       />
       <Facts facts={factsOf(broker)} />
@@ -53,7 +67,9 @@ function BrokerOverview({ broker }: { broker: BrokerDetails }) {
           rows={broker.disks}
           columns={diskColumns(broker)}
           rowKey={({ path }) => path}
-          empty={<p class="quiet">The broker does not report disk usage.</p>}
+          empty={
+            <p class="quiet">{lacksPermission ? NEEDS_CLUSTER_PERMISSION : 'The broker does not report disk usage'}.</p>
+          }
         />
       </Section>
       <DrainSection key={broker.id} broker={broker} />
