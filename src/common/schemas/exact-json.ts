@@ -44,7 +44,33 @@ export function setProperty<T>(object: Record<string, T>, key: string, value: T)
   else Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true });
 }
 
+/** The members of an object that are needed. Any other value, such as an array, is always selected as a whole. */
+export type Selection = 'all' | readonly SelectedMember[];
+
+/** Not an entry of a Map, because hashing each name in a text costs more than comparing it with a few others. */
+interface SelectedMember {
+  readonly name: string;
+  readonly selection: Selection;
+}
+
+/** Selects what either of the two does. */
+export function mergeSelections(a: Selection | undefined, b: Selection): Selection {
+  if (a === undefined) return b;
+  if (a === 'all' || b === 'all') return 'all';
+  return [
+    ...a.filter(({ name }) => selectionOf(b, name) === undefined),
+    ...b.map(({ name, selection }) => ({ name, selection: mergeSelections(selectionOf(a, name), selection) })),
+  ];
+}
+
+function selectionOf(members: readonly SelectedMember[], name: string): Selection | undefined {
+  for (const member of members) if (member.name === name) return member.selection;
+  return undefined;
+}
+
 export interface JsonParseOptions {
+  /** Other members are left out of the result, but must still be valid. Default: all. */
+  readonly select?: Selection;
   readonly maxDepth?: number;
   /** Converts the text of each number to a value. */
   readonly number?: (text: string) => JsonValue;
@@ -63,7 +89,18 @@ export function parseExactJson(text: string, options: JsonParseOptions = {}): Js
 
 /** Like `JSON.stringify`, but prints bigints and `ExactNumber`s as numbers, and keeps the sign of -0. */
 export function stringifyExactJson(value: unknown, indent = 0): string {
+  if (isOrdinary(value, 0)) return JSON.stringify(value, undefined, indent) ?? 'null';
   return stringify(value, ' '.repeat(indent), indent > 0 ? '\n' : '', 0) ?? 'null';
+}
+
+/** Whether `JSON.stringify`, which is several times faster, certainly prints the same. */
+function isOrdinary(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object' || value === null) return typeof value !== 'bigint' && !Object.is(value, -0);
+  if (depth > MAX_VALUE_DEPTH || 'toJSON' in value) return false;
+  if (Array.isArray(value)) return value.every((item) => isOrdinary(item, depth + 1));
+  if (value.constructor !== Object) return false;
+  for (const key in value) if (!isOrdinary((value as JsonObject)[key], depth + 1)) return false;
+  return true;
 }
 
 function stringify(value: unknown, step: string, newline: string, depth: number): string | undefined {
@@ -113,16 +150,33 @@ export function significantDigits(text: string): string {
   return digits.slice(start, end);
 }
 
-const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
-const WORDS = [
-  ['true', true],
-  ['false', false],
-  ['null', null],
-] as const;
+const MANTISSA = /-?(?:0|[1-9]\d*)(?:\.\d+)?/y;
+const EXPONENT = /[eE][+-]?\d+/y;
+// biome-ignore lint/suspicious/noControlCharactersInRegex: JSON forbids them in strings.
+const PLAIN_CHARACTERS = /[^"\\\x00-\x1f]*/y;
+/** A regular expression scans faster than a loop, but takes longer to start. */
+const SHORT_STRING_LENGTH = 20;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
+const SLASH = 0x2f;
 const SPACE = 0x20;
+const TAB = 0x09;
+const LINE_FEED = 0x0a;
+const CARRIAGE_RETURN = 0x0d;
+const COMMA = 0x2c;
+const COLON = 0x3a;
+const OPEN_BRACKET = 0x5b;
+const CLOSE_BRACKET = 0x5d;
+const OPEN_BRACE = 0x7b;
+const CLOSE_BRACE = 0x7d;
+const UPPER_E = 0x45;
+const LOWER_E = 0x65;
+const LOWER_F = 0x66;
+const LOWER_N = 0x6e;
+const LOWER_T = 0x74;
+const END = -1;
 
+/** A method without a selection only validates its part of the text, and its result has no meaning. */
 class JsonParser {
   readonly #text: string;
   readonly #options: JsonParseOptions;
@@ -134,67 +188,94 @@ class JsonParser {
   }
 
   document(): JsonValue {
-    const value = this.#value(0);
-    if (this.#peek() !== undefined) throw this.#expected('the end');
+    const value = this.#value(0, this.#options.select ?? 'all');
+    if (this.#peek() !== END) throw this.#expected('the end');
     return value;
   }
 
-  #value(depth: number): JsonValue {
+  #value(depth: number, selection: Selection | undefined): JsonValue {
     const first = this.#peek();
-    if (first === '"') return this.#string();
-    if (first === '{' || first === '[') {
+    if (first === QUOTE) return this.#string(selection);
+    if (first === OPEN_BRACE || first === OPEN_BRACKET) {
       const { maxDepth = 2 * MAX_VALUE_DEPTH } = this.#options;
       if (depth >= maxDepth) throw this.#error(`More than ${maxDepth} levels of nesting`);
       this.#position++;
-      return first === '{' ? this.#object(depth + 1) : this.#array(depth + 1);
+      return first === OPEN_BRACE ? this.#object(depth + 1, selection) : this.#array(depth + 1, selection && 'all');
     }
-    NUMBER.lastIndex = this.#position;
-    const number = NUMBER.exec(this.#text)?.[0];
-    if (number !== undefined) {
-      this.#position += number.length;
-      return (this.#options.number ?? exactNumberOf)(number);
-    }
-    for (const [word, value] of WORDS) {
-      if (!this.#text.startsWith(word, this.#position)) continue;
-      this.#position += word.length;
-      return value;
-    }
-    throw this.#expected('a value');
+    if (first === LOWER_T) return this.#word('true', true);
+    if (first === LOWER_F) return this.#word('false', false);
+    if (first === LOWER_N) return this.#word('null', null);
+    return this.#number(selection);
   }
 
-  #object(depth: number): JsonObject {
+  #number(selection: Selection | undefined): JsonValue {
+    const start = this.#position;
+    if (!this.#match(MANTISSA)) throw this.#expected('a value');
+    const next = this.#text.charCodeAt(this.#position);
+    const hasExponent = (next === LOWER_E || next === UPPER_E) && this.#match(EXPONENT);
+    // The conversion may reject an exponent, and the validity of a text must not depend on the selection.
+    if (selection === undefined && !hasExponent) return null;
+    return (this.#options.number ?? exactNumberOf)(this.#text.slice(start, this.#position));
+  }
+
+  #match(pattern: RegExp): boolean {
+    pattern.lastIndex = this.#position;
+    if (!pattern.test(this.#text)) return false;
+    this.#position = pattern.lastIndex;
+    return true;
+  }
+
+  #word(word: string, value: JsonValue): JsonValue {
+    if (!this.#text.startsWith(word, this.#position)) throw this.#expected('a value');
+    this.#position += word.length;
+    return value;
+  }
+
+  #object(depth: number, selection: Selection | undefined): JsonObject {
     const object: JsonObject = {};
-    if (this.#skip('}')) return object;
+    if (this.#skip(CLOSE_BRACE)) return object;
     const keys: string[] | undefined = this.#options.onKeys && [];
     do {
-      if (this.#peek() !== '"') throw this.#expected('a name in double quotes');
-      const key = this.#string();
-      if (!this.#skip(':')) throw this.#expected("':'");
+      if (this.#peek() !== QUOTE) throw this.#expected('a name in double quotes');
+      const key = this.#string(selection);
+      if (!this.#skip(COLON)) throw this.#expected("':'");
+      const ofMember = typeof selection === 'object' ? selectionOf(selection, key) : selection;
+      const value = this.#value(depth, ofMember);
+      if (ofMember === undefined) continue;
       if (keys !== undefined && !Object.hasOwn(object, key)) keys.push(key);
-      setProperty(object, key, this.#value(depth));
-    } while (this.#skip(','));
-    if (!this.#skip('}')) throw this.#expected("',' or '}'");
+      setProperty(object, key, value);
+    } while (this.#skip(COMMA));
+    if (!this.#skip(CLOSE_BRACE)) throw this.#expected("',' or '}'");
     if (keys !== undefined) this.#options.onKeys?.(object, keys);
     return object;
   }
 
-  #array(depth: number): JsonValue[] {
+  #array(depth: number, selection: 'all' | undefined): JsonValue[] {
     const array: JsonValue[] = [];
-    if (this.#skip(']')) return array;
-    do array.push(this.#value(depth));
-    while (this.#skip(','));
-    if (!this.#skip(']')) throw this.#expected("',' or ']'");
+    if (this.#skip(CLOSE_BRACKET)) return array;
+    do {
+      const item = this.#value(depth, selection);
+      if (selection !== undefined) array.push(item);
+    } while (this.#skip(COMMA));
+    if (!this.#skip(CLOSE_BRACKET)) throw this.#expected("',' or ']'");
     return array;
   }
 
-  #string(): string {
+  #string(selection: Selection | undefined): string {
     const text = this.#text;
     const start = this.#position;
     let isPlain = true;
     for (let end = start + 1; end < text.length; end++) {
+      if (end === start + SHORT_STRING_LENGTH) {
+        PLAIN_CHARACTERS.lastIndex = end;
+        PLAIN_CHARACTERS.test(text);
+        end = PLAIN_CHARACTERS.lastIndex;
+      }
       const code = text.charCodeAt(end);
       if (code === QUOTE) {
-        const value = isPlain ? text.slice(start + 1, end) : this.#unescape(text.slice(start, end + 1));
+        let value = '';
+        if (!isPlain) value = this.#unescape(text.slice(start, end + 1));
+        else if (selection !== undefined) value = text.slice(start + 1, end);
         this.#position = end + 1;
         return value;
       }
@@ -212,19 +293,21 @@ class JsonParser {
     }
   }
 
-  #skip(character: string): boolean {
-    if (this.#peek() !== character) return false;
+  #skip(code: number): boolean {
+    if (this.#peek() !== code) return false;
     this.#position++;
     return true;
   }
 
-  /** Skips whitespace and comments, and returns the next character. */
-  #peek(): string | undefined {
-    for (;;) {
-      const next = this.#text[this.#position];
-      if (next === ' ' || next === '\n' || next === '\t' || next === '\r') this.#position++;
-      else if (next !== '/' || !this.#options.comments || !this.#skipComment()) return next;
+  /** Skips whitespace and comments, and returns the code of the next character. */
+  #peek(): number {
+    const text = this.#text;
+    while (this.#position < text.length) {
+      const next = text.charCodeAt(this.#position);
+      if (next === SPACE || next === LINE_FEED || next === TAB || next === CARRIAGE_RETURN) this.#position++;
+      else if (next !== SLASH || !this.#options.comments || !this.#skipComment()) return next;
     }
+    return END;
   }
 
   #skipComment(): boolean {

@@ -4,7 +4,7 @@ import type * as Re2 from 're2js';
 import { messageOf, SluiceError } from '../../base/errors.ts';
 import { loadPackage } from '../../base/process/load-package.ts';
 import { Decimal } from '../decimal.ts';
-import { ExactNumber, isJsonObject, type JsonValue } from '../exact-json.ts';
+import { ExactNumber, isJsonObject, type JsonValue, type Selection } from '../exact-json.ts';
 import { calculationFailure, callFailure, comparisonFailure, resultFailure, zonedFailure } from './failures.ts';
 import { calculate, checkComparable, compare, compareJson, forLibrary, sizeOf } from './operators.ts';
 import { convertTime, Time, timePart } from './times.ts';
@@ -51,8 +51,8 @@ export class Condition {
     this.#evaluate = evaluate;
   }
 
-  /** The variables that the condition reads. */
-  get variables(): ReadonlySet<string> {
+  /** The variables that the condition reads, and which of their fields. Other fields cannot affect the result. */
+  get variables(): ReadonlyMap<string, Selection> {
     return this.#translation.variables;
   }
 
@@ -193,5 +193,8 @@ export function withMaps(value: JsonValue): unknown {
   if (typeof value === 'number' || typeof value === 'bigint' || value instanceof ExactNumber)
     return Decimal.fromJson(String(value));
   if (Array.isArray(value)) return value.map(withMaps);
-  return isJsonObject(value) ? new Map(Object.entries(value).map(([name, item]) => [name, withMaps(item)])) : value;
+  if (!isJsonObject(value)) return value;
+  const map = new Map<string, unknown>();
+  for (const name of Object.keys(value)) map.set(name, withMaps(value[name]!));
+  return map;
 }

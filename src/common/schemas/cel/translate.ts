@@ -10,6 +10,7 @@ import { messageOf, SluiceError } from '../../base/errors.ts';
 import { loadPackage } from '../../base/process/load-package.ts';
 import { nearestName } from '../../base/text/suggest.ts';
 import { Decimal } from '../decimal.ts';
+import { mergeSelections, type Selection } from '../exact-json.ts';
 import { TIME_PARTS, Time } from './times.ts';
 
 export interface Source {
@@ -42,7 +43,8 @@ function arities(...rows: [names: string[], counts: number[]][]): ReadonlyMap<st
 
 export interface Translation {
   readonly expression: string;
-  readonly variables: ReadonlySet<string>;
+  /** The variables that the expression reads, and which of their fields. */
+  readonly variables: ReadonlyMap<string, Selection>;
   /** The literals, which the expression refers to by index. */
   readonly numbers: readonly Decimal[];
   readonly patterns: readonly Re2.RE2JS[];
@@ -64,7 +66,7 @@ export function invalidCondition(source: Source, problem: string, at?: number, r
 }
 
 class Translator {
-  readonly variables = new Set<string>();
+  readonly variables = new Map<string, Selection>();
   readonly numbers: Decimal[] = [];
   readonly patterns: Re2.RE2JS[] = [];
   readonly #source: Source;
@@ -75,17 +77,20 @@ class Translator {
     this.#source = source;
   }
 
-  write(node: ASTNode): string {
+  /** `selection` is what the enclosing expression reads of the node's value. */
+  write(node: ASTNode, selection: Selection = 'all'): string {
     this.#nodeCount++;
     switch (node.op) {
       case 'value':
         return this.#literal(node, node.args);
       case 'id':
-        return this.#variable(node, node.args);
+        return this.#variable(node, node.args, selection);
       case '.':
-        return `${this.write(node.args[0])}.${node.args[1]}`;
-      case '[]':
-        return `${this.write(node.args[0])}[${this.#argument(node.args[1], 'index')}]`;
+        return `${this.write(node.args[0], fieldOf(node.args[1], selection))}.${node.args[1]}`;
+      case '[]': {
+        const [object, index] = node.args;
+        return `${this.write(object, fieldOf(stringOf(index), selection))}[${this.#argument(index, 'index')}]`;
+      }
       case 'list':
         return `dyn([${node.args.map((item) => this.write(item)).join(', ')}])`;
       case 'call':
@@ -128,7 +133,7 @@ class Translator {
     return `_number(${this.numbers.push(number) - 1})`;
   }
 
-  #variable(node: ASTNode, name: string): string {
+  #variable(node: ASTNode, name: string, selection: Selection): string {
     if (this.#loopVariables.includes(name)) return `_${name}`;
     const variable = this.#source.variables.find((known) => known === name);
     if (variable === undefined) {
@@ -136,7 +141,7 @@ class Translator {
       const remedy = `Start with one of ${this.#source.variables.join(', ')}, as in value.${name}, or put text in quotes.`;
       return this.#fail(node.start, `"${name}" is not known`, nearest ? `Did you mean ${nearest}?` : remedy);
     }
-    this.variables.add(variable);
+    this.variables.set(variable, mergeSelections(this.variables.get(variable), selection));
     return variable;
   }
 
@@ -146,15 +151,13 @@ class Translator {
     if (name === 'has') {
       // A field such as `user-id` can only be named with an index. Standard CEL, which rules follow, does not allow
       // that in has().
-      if (
-        argument.op === '[]' &&
-        this.#source.kind === 'filter' &&
-        typeof argument.args[1].args === 'string' &&
-        argument.args[1].op === 'value'
-      )
-        return `_compare("has", ${this.write(argument.args[1])}, ${this.write(argument.args[0])})`;
+      if (argument.op === '[]' && this.#source.kind === 'filter' && stringOf(argument.args[1]) !== undefined) {
+        const [object, index] = argument.args;
+        return `_compare("has", ${this.write(index)}, ${this.write(object, fieldOf(stringOf(index), 'all'))})`;
+      }
       if (argument.op !== '.') this.#fail(argument.start, 'has() needs a field', 'Write has(value.name).');
-      return `_compare("has", "${argument.args[1]}", ${this.write(argument.args[0])})`;
+      const [object, field] = argument.args;
+      return `_compare("has", "${field}", ${this.write(object, fieldOf(field, 'all'))})`;
     }
     if (name === 'timestamp' || name === 'duration') {
       if (argument.op === 'value' && !isTime(name, argument.args))
@@ -225,6 +228,15 @@ class Translator {
   #fail(at: number, problem: string, remedy?: string): never {
     throw invalidCondition(this.#source, problem, at, remedy);
   }
+}
+
+/** A computed name may be that of any field. */
+function fieldOf(name: string | undefined, selection: Selection): Selection {
+  return name === undefined ? 'all' : [{ name, selection }];
+}
+
+function stringOf(node: ASTNode): string | undefined {
+  return node.op === 'value' && typeof node.args === 'string' ? node.args : undefined;
 }
 
 function isTime(kind: string, literal: unknown): boolean {

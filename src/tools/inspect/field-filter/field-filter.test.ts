@@ -130,6 +130,31 @@ test('a missing field or a type mismatch does not match', () => {
   check({ 'value.a == 1': false, 'size(value) == 2': true }, { value: Buffer.from([0xff, 0]) });
 });
 
+test('a filter sees every field that it reads, however it reaches the field', () => {
+  const json = '{"a":{"x":1,"y":2},"b":{"x":1,"y":3},"name":"y","__proto__":{"x":19.90},"x-y":null}';
+  check(
+    {
+      'value.a.x == 1 && value.a.y == 2 && value["b"]["y"] == 3': true,
+      'value.a.x == 1 && size(value.a) == 2 && size(value) == 5': true,
+      'value.a.x == value.b.x && value.a != value.b': true,
+      'value.a[value.name] == 2 && value.name in value.b': true,
+      'has(value.a.y) && has(value["x-y"]) && !has(value.a.z)': true,
+      '(value.a.x == 1 ? value.b : value.a).y == 3 && [value.a][0].y == 2': true,
+      'value.a.exists(name, name == "y") && [value.b].all(value, value.y == 3)': true,
+      'string(value["__proto__"].x) == "19.90"': true,
+    },
+    { value: { json } },
+  );
+});
+
+test('a record is not JSON if a field that the filter does not read is invalid or nested too deeply', () => {
+  const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
+  const withOther = (other: string) => ({ value: Buffer.from(`{"a":1,"other":${other}}`) });
+  for (const other of [nested(999), '1e123456789', '"\\u0000"']) check({ 'value.a == 1': true }, withOther(other));
+  for (const other of [nested(1000), '1e1234567890', '"\\x"', '"\t"', '01', '{"b"}'])
+    check({ 'value.a == 1': false, 'value.contains("other")': true }, withOther(other));
+});
+
 test('a filter says why it cannot be evaluated, unless a field is merely missing or null', () => {
   const reasonOf = (text: string, value: string | null) => {
     let reason: string | undefined;

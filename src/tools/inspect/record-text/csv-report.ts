@@ -6,7 +6,9 @@ import {
   ExactNumber,
   isJsonObject,
   type JsonValue,
+  mergeSelections,
   parseExactJson,
+  type Selection,
   stringifyExactJson,
 } from '../../../common/schemas/exact-json.ts';
 import { plainName } from '../search/field-names.ts';
@@ -35,11 +37,16 @@ export class CsvReport {
   readonly header: string;
   readonly #columns: readonly Column[];
   readonly #unseen: Set<Column>;
+  readonly #selections: Partial<Record<Root, Selection>> = {};
 
   /** Takes comma-separated field paths. As in filters, `total` is short for `value.total`. Throws INVALID_ARGUMENT. */
   constructor(list: string) {
     this.#columns = parseColumns(list);
     this.#unseen = new Set(this.#columns);
+    for (const { root, steps } of this.#columns.filter((column) => column.steps.length > 0)) {
+      const selection = steps.reduceRight<Selection>((inner, name) => [{ name, selection: inner }], 'all');
+      this.#selections[root] = mergeSelections(this.#selections[root], selection);
+    }
     const names = this.#columns.map(({ title }) => plainName(title));
     // `value["key"]` next to `key` keeps its brackets.
     const isUnique = (name: string): boolean => names.indexOf(name) === names.lastIndexOf(name);
@@ -57,7 +64,7 @@ export class CsvReport {
     const parsed: Partial<Record<Root, JsonValue>> = {};
     const cells = this.#columns.map((column) => {
       const { root, steps } = column;
-      if (parsed[root] === undefined && steps.length > 0) parsed[root] = fieldsOf(record, root);
+      if (parsed[root] === undefined && steps.length > 0) parsed[root] = fieldsOf(record, root, this.#selections[root]);
       let value: JsonValue | undefined = steps.length === 0 ? wholeOf(record, root) : parsed[root];
       for (const step of steps) value = isJsonObject(value) && Object.hasOwn(value, step) ? value[step] : undefined;
       if (value !== undefined) this.#unseen.delete(column);
@@ -92,11 +99,11 @@ function wholeOf(record: ConsumedRecord, root: Root): JsonValue {
   return root === 'timestamp' ? timeCell(record) : record[root];
 }
 
-function fieldsOf(record: ConsumedRecord, root: Root): JsonValue {
+function fieldsOf(record: ConsumedRecord, root: Root, select?: Selection): JsonValue {
   if (root === 'headers') return Object.fromEntries(record.headers.map(({ key, value }) => [key, textOf(value)]));
   if (root !== 'key' && root !== 'value') return null;
   try {
-    return parseExactJson(record[root]?.toString() ?? 'null', { number: (text) => new ExactNumber(text) });
+    return parseExactJson(record[root]?.toString() ?? 'null', { number: (text) => new ExactNumber(text), select });
   } catch (error) {
     if (error instanceof SyntaxError) return null;
     throw error;
