@@ -37,6 +37,10 @@ export class AnySchemas {
     return this.#codecs.get(plain)!;
   }
 
+  get hasMissing(): boolean {
+    return this.#missing.size > 0;
+  }
+
   /** Returns true if any schema was found, so that a retry can convert more. Rejects if the registry is unavailable. */
   async loadMissing(): Promise<boolean> {
     const names = [...this.#missing];

@@ -18,16 +18,8 @@ import type { SchemaExample } from '../api-types.ts';
 import { AnySchemas, type MessageLookup } from './any-schemas.ts';
 import { type ChosenPart, decodeAs } from './chosen-decoders.ts';
 import { exampleValue } from './example-value.ts';
-import type {
-  DecodedParts,
-  DecodeJob,
-  DecodeResult,
-  Job,
-  Lookup,
-  Part,
-  SchemaJob,
-  SentRecord,
-} from './worker-messages.ts';
+import { unpackRecords } from './packed-records.ts';
+import type { DecodedParts, DecodeJob, DecodeResult, Job, Lookup, Part, SchemaJob } from './worker-messages.ts';
 
 /** User-selected decoders produce no schema information. */
 type Content = DecodedPart | (ChosenPart & Partial<Record<'id' | 'guid' | 'name' | 'registryError', undefined>>);
@@ -89,29 +81,32 @@ async function decode(job: DecodeJob): Promise<DecodeResult[]> {
     if (isNeeded('key') || isNeeded('value')) throw error;
     return false;
   };
+  const jsonOf = (part: Part, content: Content | undefined): { readonly json: string } | undefined => {
+    // Without the schema, a search would silently miss records.
+    if (content?.kind === 'failed' && content.registryError && isNeeded(part)) throw content.registryError;
+    return content?.kind === 'decoded' ? content : undefined;
+  };
   const hasTexts = compileTextFilter(texts ?? {});
   const results: DecodeResult[] = [];
   let chars = 0;
-  for (const sent of job.records) {
-    const record = withBuffers(sent);
+  for (const record of unpackRecords(job.records)) {
     const stored = {
-      ...record,
       topic,
       key: chosen?.key ? null : record.key,
       value: chosen?.value ? null : record.value,
+      headers: record.headers,
     };
-    let bySchema = await decoder.decode(stored);
-    while (await anySchemas.loadMissing().catch(unlessNeeded)) bySchema = await decoder.decode(stored);
-    const contentOf = (part: Part): Content | undefined =>
-      chosen?.[part] && record[part] ? decodeAs(chosen[part], record[part]) : bySchema[part];
-    const decoded = { key: contentOf('key'), value: contentOf('value') };
-    const jsonOf = (part: Part): { readonly json: string } | undefined => {
-      const content = decoded[part];
-      // Without the schema, a search would silently miss records.
-      if (content?.kind === 'failed' && content.registryError && isNeeded(part)) throw content.registryError;
-      return content?.kind === 'decoded' ? content : undefined;
+    // Awaiting only promises keeps this loop fast.
+    const pending = decoder.decode(stored);
+    let bySchema = pending instanceof Promise ? await pending : pending;
+    while (anySchemas.hasMissing && (await anySchemas.loadMissing().catch(unlessNeeded)))
+      bySchema = await decoder.decode(stored);
+    const decoded: Record<Part, Content | undefined> = {
+      key: chosen?.key && record.key ? decodeAs(chosen.key, record.key) : bySchema.key,
+      value: chosen?.value && record.value ? decodeAs(chosen.value, record.value) : bySchema.value,
     };
-    const [key, value] = [jsonOf('key'), jsonOf('value')];
+    const key = jsonOf('key', decoded.key);
+    const value = jsonOf('value', decoded.value);
     const hasText = hasTexts(record, { key: key?.json, value: value?.json });
     // A value that cannot be decoded seems to lack every field.
     let failure =
@@ -126,12 +121,6 @@ async function decode(job: DecodeJob): Promise<DecodeResult[]> {
     if (chars > MAX_RESULT_CHARS) break;
   }
   return results;
-}
-
-function withBuffers(record: SentRecord) {
-  const buffer = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  const headers = record.headers.map(({ key, value }) => ({ key, value: buffer(value) }));
-  return { ...record, key: buffer(record.key), value: buffer(record.value), headers };
 }
 
 function shown(part: Content | undefined, maxChars: number): DecodedParts[Part] {

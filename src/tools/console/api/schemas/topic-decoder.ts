@@ -9,8 +9,9 @@ import { SCHEMA_ID_HEADERS } from '../../../../common/schemas/framing.ts';
 import { addFailures, type FilterFailures } from '../../../inspect/search/filter-failures.ts';
 import { compileTextFilter, type TextFilter } from '../../../inspect/search/text-filter.ts';
 import type { DecodedData } from '../api-types.ts';
+import { type BufferedRecord, packRecords } from './packed-records.ts';
 import type { UserSchemas } from './user-schemas.ts';
-import type { DecodedParts, DecodeResult, DecodeSettings, Part, SentRecord } from './worker-messages.ts';
+import type { DecodedParts, DecodeResult, DecodeSettings, Part } from './worker-messages.ts';
 
 export type Decoded = Readonly<Partial<Record<Part, DecodedData>>>;
 
@@ -128,7 +129,7 @@ export class TopicDecoder {
     const { signal, ...settings } = this.#options;
     const { scope } = this.#schemas;
     const files = this.#schemas.filesOf(settings.topic);
-    const job = { ...settings, scope, files, hasRegistry: this.#hasRegistry, records: records.map(toSent) };
+    const job = { ...settings, scope, files, hasRegistry: this.#hasRegistry, records: packRecords(records) };
     return this.#schemas.run('decode', job, signal);
   }
 
@@ -142,13 +143,7 @@ export class TopicDecoder {
   }
 }
 
-export interface BufferedRecord extends SentRecord {
-  readonly key: Buffer | null;
-  readonly value: Buffer | null;
-  readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
-}
-
-function sizeOf({ key, value, headers }: SentRecord): number {
+function sizeOf({ key, value, headers }: BufferedRecord): number {
   return headers.reduce((sum, header) => sum + (header.value?.length ?? 0), (key?.length ?? 0) + (value?.length ?? 0));
 }
 
@@ -158,9 +153,4 @@ function nextJob(records: readonly BufferedRecord[], from: number): readonly Buf
     bytes += sizeOf(records[end]!);
   }
   return records.slice(from, end);
-}
-
-/** Drops all other fields, because IPC would serialize everything reachable from the record. */
-function toSent({ partition, offset, timestamp, key, value, headers }: SentRecord): SentRecord {
-  return { partition, offset, timestamp, key, value, headers };
 }

@@ -4,6 +4,7 @@ import type { SchemaText } from '../../../../client/schemas/registry-types.ts';
 import type { SearchTexts } from '../../../inspect/search/text-filter.ts';
 import type { ChangedLine, ChosenDecoder, DecodedData, SchemaChoice, SchemaExample } from '../api-types.ts';
 import type { MessageLookup } from './any-schemas.ts';
+import type { PackedRecords } from './packed-records.ts';
 
 export type Part = 'key' | 'value';
 
@@ -41,16 +42,7 @@ export interface DecodeJob extends DecodeSettings {
   readonly topic: string;
   readonly hasRegistry: boolean;
   readonly files: TopicFiles;
-  readonly records: readonly SentRecord[];
-}
-
-export interface SentRecord {
-  readonly partition: number;
-  readonly offset: number;
-  readonly timestamp: number;
-  readonly key: Uint8Array | null;
-  readonly value: Uint8Array | null;
-  readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+  readonly records: PackedRecords;
 }
 
 /** Null for a record that does not match, and the reason for one on which the filter cannot be evaluated. */

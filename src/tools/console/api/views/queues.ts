@@ -17,7 +17,8 @@ import { queueSummary, queueWorkers } from '../../../inspect/views/queue.ts';
 import type { DeadLetters, QueueDetails, QueueList, RedriveRequest, RedriveResponse } from '../api-types.ts';
 import { previewIn, rejectedOnError } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
-import { type BufferedRecord, type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
+import type { BufferedRecord } from '../schemas/packed-records.ts';
+import { type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
 
 export const queueRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/queues', handle: listQueues },
