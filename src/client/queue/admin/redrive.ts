@@ -37,8 +37,16 @@ export const MAX_OTHER_QUEUES = 10;
 const MAX_REMEMBERED = 100_000;
 /** Kafka's default for message.timestamp.after.max.ms. */
 const MAX_CLOCK_SKEW_MS = 3_600_000;
-/** Uses compression, because a record may have fit in its topic only when compressed. */
-const PRODUCER_OPTIONS = { compression: 'gzip', ...allowRecordsUpTo(32 * 2 ** 20), createTopics: false } as const;
+/**
+ * Uses compression, because a record may have fit in its topic only when compressed. Lingering would gain nothing, because the
+ * next page waits for the acknowledgments.
+ */
+const PRODUCER_OPTIONS = {
+  compression: 'gzip',
+  lingerMs: 0,
+  ...allowRecordsUpTo(32 * 2 ** 20),
+  createTopics: false,
+} as const;
 const REJECTED_RECORD: ReadonlySet<string> = new Set([
   'MESSAGE_TOO_LARGE',
   'RECORD_TOO_LARGE',
@@ -86,6 +94,8 @@ export function alreadyHandled({ partition, offset }: DeadLetterPosition): Sluic
     remedy: 'To send it anyway, include handled records in the list.',
   });
 }
+
+type Visitor = (record: RecordContent, found: FoundDeadLetter) => Promise<void>;
 
 class Redrive {
   readonly #cluster: Cluster;
@@ -245,10 +255,9 @@ class Redrive {
         problems.set(record.offset, error.message);
       }
     };
-    for (const ofSource of bySource(deadLetters)) {
-      const { topic } = ofSource[0]!.letter;
+    for (const [topic, ofTopic] of Map.groupBy(deadLetters, ({ letter }) => letter.topic)) {
       if (await this.#destinations.isQueue(topic)) queues.add(topic);
-      const unsent = ofSource.filter((found) => this.#remember(found));
+      const unsent = ofTopic.filter((found) => this.#remember(found));
       await this.#visitRecords(unsent, problems, sendOne);
     }
     for (const [offset, reason] of problems) this.skip(bounds.partition, offset, reason);
@@ -263,15 +272,24 @@ class Redrive {
     return true;
   }
 
-  /** For each dead letter from one source partition, visits the copied record, or else the original. */
+  /** For each dead letter, visits the copied record, or else the original. Copies for all partitions are visited at once. */
   async #visitRecords(
     deadLetters: readonly FoundDeadLetter[],
     problems: Map<Offset, string>,
-    visit: (record: RecordContent, found: FoundDeadLetter) => Promise<void>,
+    visit: Visitor,
   ): Promise<void> {
     await Promise.all(deadLetters.map((found) => found.copy && visit(found.copy, found)));
-    const references = new Map(deadLetters.filter(({ copy }) => !copy).map((found) => [found.letter.offset, found]));
-    if (references.size === 0) return;
+    for (const ofSource of bySource(deadLetters.filter(({ copy }) => !copy)))
+      await this.#visitOriginals(ofSource, problems, visit);
+  }
+
+  /** The dead letters are from one source partition. */
+  async #visitOriginals(
+    deadLetters: readonly FoundDeadLetter[],
+    problems: Map<Offset, string>,
+    visit: Visitor,
+  ): Promise<void> {
+    const references = new Map(deadLetters.map((found) => [found.letter.offset, found]));
     const { topic, partition } = deadLetters[0]!.letter;
     const [bounds] = await boundsOf(this.#cluster, [{ topic, partition }]);
     for await (const page of pagesOf(readAt(this.#cluster, bounds!, [...references.keys()]))) {
