@@ -20,7 +20,7 @@ import { BatchBuffers } from './batch-buffers.ts';
 import { type ProducerOptions, type ResolvedProducerOptions, resolveProducerOptions } from './options.ts';
 import { PartitionQueue } from './partition-queue.ts';
 import { choosePartitioner, type Partitioner } from './partitioner.ts';
-import type { AcknowledgedBatch, BatchOutcome, PendingBatch } from './pending-batch.ts';
+import type { AcknowledgedBatch, BatchOutcome, PendingBatch, RecordListener } from './pending-batch.ts';
 import {
   checkRecordSize,
   copyRecord,
@@ -461,12 +461,9 @@ export class ProducerCore implements AsyncDisposable {
     batch.reservedBytes += bytes;
     if (record.unit !== batch.lastUnit) batch.beginUnit(record.unit, recordIndex);
     if (callback === undefined) batch.addUnreported(recordIndex, record.dependent);
-    else
-      batch.onSettled(recordIndex, (outcome, index) =>
-        settle(callback, outcome, { topic: record.topic, partition, index, timestamp }),
-      );
-    // The closure is in a separate method. Inline, V8 would keep its variables in memory for every record, even for
-    // records that do not create it.
+    // The closures are created in separate functions. Inline, V8 would allocate their variables for every record, and keep the
+    // record in memory until its batch is settled.
+    else batch.onSettled(recordIndex, listenerOf(callback, queue, timestamp));
     if (call !== undefined) this.#allowWithdrawal(call, queue, batch, recordIndex);
     // Wakes the sender only for a new batch or a full one, because other records do not change when a batch is sent.
     if (queue.waiting.length !== batchesBefore || batch.bytes >= queue.batchBytes) this.#sender.enqueue(queue);
@@ -624,20 +621,17 @@ function callSafely(
   }
 }
 
-interface SentRecord extends TopicPartition {
-  readonly index: number;
-  readonly timestamp: Int64;
-}
-
-function settle(callback: DeliveryCallback, outcome: BatchOutcome, record: SentRecord): void {
-  if (!outcome.ok) {
-    callSafely(callback, outcome.error, undefined);
-    return;
-  }
-  const { topic, partition, index, timestamp } = record;
-  const offset = outcome.baseOffset < 0 ? -1 : outcome.baseOffset + index;
-  const actualTimestamp = outcome.appendTimestamp < 0 ? Number(timestamp) : outcome.appendTimestamp;
-  callSafely(callback, undefined, { topic, partition, offset, timestamp: actualTimestamp }, outcome);
+function listenerOf(
+  callback: DeliveryCallback,
+  { topic, partition }: TopicPartition,
+  timestamp: Int64,
+): RecordListener {
+  return (outcome, index) => {
+    if (!outcome.ok) return callSafely(callback, outcome.error, undefined);
+    const offset = outcome.baseOffset < 0 ? -1 : outcome.baseOffset + index;
+    const actualTimestamp = outcome.appendTimestamp < 0 ? Number(timestamp) : outcome.appendTimestamp;
+    callSafely(callback, undefined, { topic, partition, offset, timestamp: actualTimestamp }, outcome);
+  };
 }
 
 /** Whether a broker did not answer in time, or not at all. More specific errors are reported unchanged. */

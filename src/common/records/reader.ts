@@ -80,8 +80,8 @@ export function viewRecord(cursor: RecordCursor): RecordView {
   const record = {
     offset: cursor.offset,
     timestamp: cursor.timestamp,
-    key: view(cursor.bytes, cursor.keyAt, cursor.keyLength),
-    value: view(cursor.bytes, cursor.valueAt, cursor.valueLength),
+    key: cursor.view(cursor.keyAt, cursor.keyLength),
+    value: cursor.view(cursor.valueAt, cursor.valueLength),
     headers: viewHeaders(cursor),
   };
   const { exactTimestamp } = cursor;
@@ -96,12 +96,8 @@ export function viewHeaders(cursor: RecordCursor): readonly RecordHeader[] {
   cursor.forEachHeader((keyAt, keyLength, valueAt, valueLength) => {
     headers.push({
       key: bytes.toString('utf8', keyAt, keyAt + keyLength),
-      value: view(bytes, valueAt, valueLength),
+      value: cursor.view(valueAt, valueLength),
     });
   });
   return headers;
-}
-
-function view(bytes: Buffer, at: number, length: number): Buffer | null {
-  return length < 0 ? null : bytes.subarray(at, at + length);
 }

@@ -80,8 +80,10 @@ export async function* readLines(
 /** The complete lines, and the bytes after the last delimiter. The search for the first delimiter begins at `searchFrom`. */
 function splitLines(bytes: Buffer, delimiter: Buffer, searchFrom: number): { lines: Buffer[]; rest: Buffer } {
   const lines: Buffer[] = [];
+  // A search for a number is several times faster than one for a buffer.
+  const wanted = delimiter.length === 1 ? delimiter[0]! : delimiter;
   let from = 0;
-  for (let at = bytes.indexOf(delimiter, searchFrom); at !== -1; at = bytes.indexOf(delimiter, from)) {
+  for (let at = bytes.indexOf(wanted, searchFrom); at !== -1; at = bytes.indexOf(wanted, from)) {
     lines.push(bytes.subarray(from, at));
     from = at + delimiter.length;
   }

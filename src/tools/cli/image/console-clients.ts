@@ -132,10 +132,7 @@ function kafkaFormatter(flags: Flags, timestampTypes: ReadonlyMap<string, string
   const shown = Object.keys(fields).filter((name) => isTrue(name, given.get(name) ?? String(name === 'print.value')));
   const separator = Buffer.from(given.get('key.separator') ?? '\t');
   const end = Buffer.from(given.get('line.separator') ?? '\n');
-  return (record) =>
-    Buffer.concat(
-      shown.flatMap((name, at) => [Buffer.from(fields[name]!(record)), at < shown.length - 1 ? separator : end]),
-    );
+  return (record) => shown.flatMap((name, at) => [fields[name]!(record), at < shown.length - 1 ? separator : end]);
 }
 
 function properties(flags: Flags, flag: string, supported: readonly string[]): Map<string, string> {

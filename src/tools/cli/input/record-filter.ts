@@ -1,5 +1,5 @@
 /** The `--grep` options of `consume`. */
-import { isUtf8 } from 'node:buffer';
+import { decodeUtf8 } from '../../../client/base/decode-utf8.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetching/fetched-batch.ts';
 import { matchesWithEscapes } from '../../inspect/record-text/json-escapes.ts';
 import { regularExpression } from './arguments.ts';
@@ -47,5 +47,6 @@ function matches(regex: RegExp, bytes: Buffer | null, json: string | undefined):
   if (bytes === null) return false;
   const test = (text: string): boolean => regex.test(text);
   if (json !== undefined && matchesWithEscapes(json, test)) return true;
-  return isUtf8(bytes) ? matchesWithEscapes(bytes.toString(), test) : test(bytes.toString('latin1'));
+  const text = decodeUtf8(bytes, 0, bytes.length);
+  return text === undefined ? test(bytes.toString('latin1')) : matchesWithEscapes(text, test);
 }

@@ -6,6 +6,7 @@ import { fc } from '../../../common/base/random-tests.test-support.ts';
 import { textLines } from '../../../server/system/files/text-source.ts';
 import type { InputRecord } from '../../inspect/record-text/input-record.ts';
 import { parseJsonRecord } from '../../inspect/record-text/json-record.ts';
+import { outputBytes } from '../output/output-bytes.test-support.ts';
 import { recordFormatter, TOKENS, writtenAs } from '../output/record-format.ts';
 import type { UnpackedRecord } from '../output/record-unpack.ts';
 import { createRecordParser } from './record-parser.ts';
@@ -69,7 +70,7 @@ async function produce(format: string, input: Buffer | string): Promise<InputRec
 }
 
 function consume(format: string, records: readonly UnpackedRecord[]): Buffer {
-  return Buffer.concat(records.map(recordFormatter(format)));
+  return outputBytes(records.flatMap(recordFormatter(format)));
 }
 
 /** The parts of a record that the tokens print. */

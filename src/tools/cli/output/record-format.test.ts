@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { ConsumedRecord } from '../../../client/consumer/fetching/fetched-batch.ts';
 import { recordFilter } from '../input/record-filter.ts';
+import { outputBytes } from './output-bytes.test-support.ts';
 import { recordFormatter, TOKENS, unescaped, writtenAs } from './record-format.ts';
 
 const record: ConsumedRecord = {
@@ -20,7 +21,7 @@ const record: ConsumedRecord = {
 const tombstone: ConsumedRecord = { ...record, key: null, value: null, headers: [], timestamp: -1 };
 
 function formatted(format: string, of: ConsumedRecord = record, index = 0): string {
-  return Buffer.from(recordFormatter(format)(of, index)).toString('latin1');
+  return outputBytes(recordFormatter(format)(of, index)).toString('latin1');
 }
 
 describe('recordFormatter', () => {
@@ -53,7 +54,7 @@ describe('recordFormatter', () => {
 
   it('keeps all information in JSON', () => {
     const [line, bare] = [record, tombstone].map((each) =>
-      JSON.parse(Buffer.from(recordFormatter('json')(each, 0)).toString()),
+      JSON.parse(outputBytes(recordFormatter('json')(each, 0)).toString()),
     );
     assert.deepEqual(line, {
       topic: 'orders',

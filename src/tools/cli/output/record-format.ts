@@ -7,9 +7,11 @@ import { exactTimestampOf } from '../../../common/base/exact-values.ts';
 import { csvLine } from '../../inspect/record-text/csv-line.ts';
 import { decodedJsonLine, jsonHeaders, jsonLine, jsonText } from '../../inspect/record-text/json-line.ts';
 import type { UnpackedRecord } from './record-unpack.ts';
+import type { OutputPiece } from './record-writer.ts';
 
 /** Returns the output for a record, including the end of the line. `index` counts the printed records from 0. */
-export type RecordFormatter = (record: UnpackedRecord, index: number) => Uint8Array;
+export type RecordFormatter = (record: UnpackedRecord, index: number) => readonly OutputPiece[];
+type TokenFormatter = (record: UnpackedRecord, index: number) => OutputPiece;
 
 const NEWLINE = Buffer.from('\n');
 const TAB = Buffer.from('\t');
@@ -19,11 +21,11 @@ const PERCENT = Buffer.from('%');
 interface Token {
   readonly meaning: string;
   /** Formatters by modifier: `''` for `%v`, `hex` for `%v{hex}`. */
-  readonly formatters: Readonly<Record<string, RecordFormatter>>;
+  readonly formatters: Readonly<Record<string, TokenFormatter>>;
 }
 
-const text = (of: (record: UnpackedRecord, index: number) => string | Int64): RecordFormatter => {
-  return (record, index) => Buffer.from(String(of(record, index)));
+const text = (of: (record: UnpackedRecord, index: number) => string | Int64): TokenFormatter => {
+  return (record, index) => String(of(record, index));
 };
 
 function bytesToken(meaning: 'key' | 'value', of: (record: ConsumedRecord) => Buffer | null): Token {
@@ -99,20 +101,20 @@ export const TOKENS: Readonly<Record<string, Token>> = {
 export function recordFormatter(format: string): RecordFormatter {
   switch (format) {
     case 'value':
-      return ({ value }) => Buffer.concat([value ?? NOTHING, NEWLINE]);
+      return ({ value }) => [value ?? NOTHING, NEWLINE];
     case 'key-value':
-      return ({ key, value }) => Buffer.concat([key ?? NOTHING, TAB, value ?? NOTHING, NEWLINE]);
+      return ({ key, value }) => [key ?? NOTHING, TAB, value ?? NOTHING, NEWLINE];
     case 'json':
-      return (record) => (record.decoded === undefined ? jsonLine(record) : decodedJsonLine(record, record.decoded));
+      return (record) => [record.decoded === undefined ? jsonLine(record) : decodedJsonLine(record, record.decoded)];
     case 'csv':
-      return (record) => Buffer.from(csvLine(record));
+      return (record) => [csvLine(record)];
     default:
       return template(format);
   }
 }
 
 function template(format: string): RecordFormatter {
-  const pieces: RecordFormatter[] = [];
+  const pieces: TokenFormatter[] = [];
   for (const part of format.match(/%(?:.(?:\{[^}]*\})?)?|[^%]+/gs) ?? []) {
     if (part.startsWith('%')) pieces.push(parseToken(part));
     else {
@@ -126,10 +128,10 @@ function template(format: string): RecordFormatter {
       `--format ${format}: specify value, key-value, json, csv, or a template with % tokens`,
     );
   }
-  return (record, index) => Buffer.concat(pieces.map((piece) => piece(record, index)));
+  return (record, index) => pieces.map((piece) => piece(record, index));
 }
 
-function parseToken(part: string): RecordFormatter {
+function parseToken(part: string): TokenFormatter {
   const [, name = '', modifier = ''] = /^%(.)(?:\{([^}]*)\})?$/s.exec(part) ?? [];
   const token = Object.hasOwn(TOKENS, name) ? TOKENS[name] : undefined;
   const piece =

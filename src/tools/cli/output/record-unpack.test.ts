@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConsumedRecord } from '../../../client/consumer/fetching/fetched-batch.ts';
+import { outputBytes } from './output-bytes.test-support.ts';
 import { recordFormatter } from './record-format.ts';
 import { recordUnpacker } from './record-unpack.ts';
 
@@ -16,7 +17,7 @@ const record: ConsumedRecord = {
 };
 
 const shown = (unpack: readonly string[], format = '%k|%v', of = record): string =>
-  Buffer.from(recordFormatter(format)(recordUnpacker(unpack)!(of), 0)).toString('latin1');
+  outputBytes(recordFormatter(format)(recordUnpacker(unpack)!(of), 0)).toString('latin1');
 
 // The expected output is that of kcat 1.7.1 for the same record and -s.
 test('decodes integers as kcat does', () => {

@@ -21,13 +21,23 @@ test('the file has all records in order when the writer is closed', async () => 
   const writer = new RecordWriter(path);
   const expected: string[] = [];
   for (let at = 0; at < 5000; at++) {
-    const line = `${at} ${'x'.repeat(at % 90)}\n`;
+    const line = `${at} ${'ü'.repeat(at % 2000 === 1999 ? 600_000 : at % 400)}\n`;
     expected.push(line);
-    await writer.write(Buffer.from(line));
+    await writer.write([at % 2 === 0 ? Buffer.from(line) : line]);
     if (at % 100 === 0) await turn();
   }
   await writer.close();
   assert.equal(readFileSync(path, 'utf8'), expected.join(''));
+});
+
+test('the writer keeps no view of a record, which would keep its whole fetch in memory', async () => {
+  const path = join(home, 'copied');
+  const writer = new RecordWriter(path);
+  const fetched = Buffer.from('a record');
+  await writer.write([fetched, '\n']);
+  fetched.fill(0);
+  await writer.close();
+  assert.equal(readFileSync(path, 'utf8'), 'a record\n');
 });
 
 test('only a committing writer to something other than a file starts with small writes', {
@@ -35,7 +45,7 @@ test('only a committing writer to something other than a file starts with small 
 }, async () => {
   const waits = async (path: string, commits: boolean) => {
     const writer = new RecordWriter(path, { commits });
-    const written = writer.write(Buffer.alloc(5000));
+    const written = writer.write([Buffer.alloc(5000)]);
     await writer.close();
     return written !== undefined;
   };
@@ -49,7 +59,7 @@ test('the event loop runs between slow synchronous writes, as to a terminal', as
   let nowMs = 0;
   context.mock.method(systemClock, 'monotonicMs', () => nowMs);
   context.mock.method(process.stdout, 'write', (bytes, done) => {
-    if (bytes !== output) return write(bytes, done);
+    if (bytes.length !== output.length) return write(bytes, done);
     nowMs += 50;
     process.nextTick(done);
     return true;
@@ -58,8 +68,8 @@ test('the event loop runs between slow synchronous writes, as to a terminal', as
   for (let round = 0; round < 3; round++) {
     let hasTurned = false;
     systemClock.afterTurn(() => (hasTurned = true));
-    await writer.write(output);
-    await writer.write(output);
+    await writer.write([output]);
+    await writer.write([output]);
     assert.ok(hasTurned);
   }
 });
@@ -74,10 +84,10 @@ test('write, flush and close reject after a write has failed', async () => {
   mkdirSync(directory);
   const writer = new RecordWriter(join(directory, 'out'));
   rmSync(directory, { recursive: true });
-  await writer.write(Buffer.from('x'));
+  await writer.write([Buffer.from('x')]);
   await turn();
   await assert.rejects(async () => writer.flush(), { code: 'OUTPUT_FAILED' });
   await turn();
-  await assert.rejects(async () => writer.write(Buffer.from('x')), { code: 'OUTPUT_FAILED' });
+  await assert.rejects(async () => writer.write([Buffer.from('x')]), { code: 'OUTPUT_FAILED' });
   await assert.rejects(async () => writer.close(), { code: 'OUTPUT_FAILED' });
 });

@@ -1,10 +1,17 @@
 /** Writes formatted records to a file or standard output, many at a time. Nothing is written after a failure. */
+import { Buffer } from 'node:buffer';
 import { systemClock } from '../../../common/base/clock.ts';
 import { type ByteSink, createByteSink, hasReader, OutputClosedError } from '../../../server/system/files/byte-sink.ts';
 import { STANDARD_STREAM } from '../../../server/system/files/byte-source.ts';
 import { leaveOutputErrorsToWriter } from './output.ts';
 
+/** Text is written as UTF-8. */
+export type OutputPiece = Uint8Array | string;
+
 const LARGE_WRITE_BYTES = 64 * 1024;
+const BUFFER_BYTES = 2 * LARGE_WRITE_BYTES;
+/** The most UTF-8 bytes that one UTF-16 code unit needs. */
+const MAX_BYTES_PER_CHARACTER = 3;
 /**
  * A group member can neither commit nor rebalance during a write, so its reader gets small ones until it has proved to be
  * fast. Small writes to a fast pipe would cost about a third more CPU time.
@@ -30,8 +37,10 @@ export class RecordWriter {
   readonly #failure = new AbortController();
   readonly #startsSmall: boolean;
   readonly #onBlocked: RecordWriterOptions['onBlocked'];
-  #chunks: Uint8Array[] = [];
-  #bytes = 0;
+  /** The unwritten output is in `[#start, #end)`. It is a copy, because a view of a record keeps its whole fetch in memory. */
+  #buffer = Buffer.alloc(0);
+  #start = 0;
+  #end = 0;
   #bytesSinceSlowWrite = 0;
   #yieldedMs = systemClock.monotonicMs();
   #isFlushPlanned = false;
@@ -51,12 +60,11 @@ export class RecordWriter {
   }
 
   /** Returns a promise only if the caller must wait before it writes more. Rejects with OUTPUT_FAILED. */
-  write(bytes: Uint8Array): Promise<void> | undefined {
+  write(pieces: readonly OutputPiece[]): Promise<void> | undefined {
     if (this.#failure.signal.aborted) return this.#flushed;
-    this.#chunks.push(bytes);
-    this.#bytes += bytes.length;
+    for (const piece of pieces) this.#append(piece);
     const isSmall = this.#startsSmall && this.#bytesSinceSlowWrite < FAST_AFTER_BYTES;
-    if (this.#bytes >= (isSmall ? SMALL_WRITE_BYTES : LARGE_WRITE_BYTES)) return this.flush();
+    if (this.#end - this.#start >= (isSmall ? SMALL_WRITE_BYTES : LARGE_WRITE_BYTES)) return this.flush();
     if (this.#isFlushPlanned) return undefined;
     this.#isFlushPlanned = true;
     // Flush after this event loop turn, so that a user who is tailing a topic sees each record immediately. While the
@@ -70,12 +78,26 @@ export class RecordWriter {
     return undefined;
   }
 
+  #append(piece: OutputPiece): void {
+    const maxBytes = typeof piece === 'string' ? MAX_BYTES_PER_CHARACTER * piece.length : piece.length;
+    if (this.#end + maxBytes > this.#buffer.length) {
+      const next = Buffer.allocUnsafeSlow(this.#end - this.#start + maxBytes + BUFFER_BYTES);
+      this.#end = this.#buffer.copy(next, 0, this.#start, this.#end);
+      this.#start = 0;
+      this.#buffer = next;
+    }
+    if (typeof piece === 'string') this.#end += this.#buffer.write(piece, this.#end);
+    else {
+      this.#buffer.set(piece, this.#end);
+      this.#end += piece.length;
+    }
+  }
+
   /** Resolves when all records so far are written, so that a consumer may commit them. */
   flush(): Promise<void> {
-    if (this.#bytes === 0) return this.#flushed;
-    const output = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);
-    this.#chunks = [];
-    this.#bytes = 0;
+    if (this.#start === this.#end) return this.#flushed;
+    const output = this.#buffer.subarray(this.#start, this.#end);
+    this.#start = this.#end;
     this.#flushed = this.#flushed.then(() => this.#writeNow(output));
     this.#flushed.catch((error: unknown) => this.#failure.abort(error));
     return this.#flushed;
@@ -90,6 +112,9 @@ export class RecordWriter {
     } finally {
       timer?.cancel();
     }
+    // If nothing has been added since, no write needs the buffer any more.
+    if (output.buffer === this.#buffer.buffer && output.byteOffset + output.length === this.#end)
+      this.#start = this.#end = 0;
     const endMs = systemClock.monotonicMs();
     const isSlow = endMs - startMs > SLOW_WRITE_MS;
     this.#bytesSinceSlowWrite = isSlow ? 0 : this.#bytesSinceSlowWrite + output.length;

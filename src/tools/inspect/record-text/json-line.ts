@@ -1,4 +1,5 @@
 /** Writes records as JSON. */
+import { decodeUtf8 } from '../../../client/base/decode-utf8.ts';
 import type { ConsumedRecord } from '../../../client/consumer/fetching/fetched-batch.ts';
 import type { DecodedContent, UndecodedContent } from '../../../client/schemas/record-decoder.ts';
 import type { Int64 } from '../../../common/base/bytes/int64.ts';
@@ -9,7 +10,7 @@ import { stringifyWithBigints } from '../../../common/base/text/json-number.ts';
 export type PrintedPart = UndecodedContent | (Omit<DecodedContent, 'type'> & { readonly type: string });
 
 /** Formats a record as a line of `consume --json` output, which `parseJsonRecord` can read back. */
-export function jsonLine(record: ConsumedRecord): Uint8Array {
+export function jsonLine(record: ConsumedRecord): string {
   const { topic, partition, offset, headers } = record;
   const timestamp = exactTimestampOf(record);
   const line = {
@@ -21,22 +22,20 @@ export function jsonLine(record: ConsumedRecord): Uint8Array {
     value: jsonValue(record.value),
     headers: jsonHeaders(headers),
   };
-  return Buffer.from(`${stringify(line)}\n`);
+  return `${stringify(line)}\n`;
 }
 
 /** Like `jsonLine`, with decoded parts as JSON values, and the field `decoded` for their schemas and errors. */
 export function decodedJsonLine(
   record: ConsumedRecord,
   { key, value }: Record<'key' | 'value', PrintedPart | undefined>,
-): Uint8Array {
+): string {
   const { topic, partition, offset, headers } = record;
   const timestamp = exactTimestampOf(record);
   const before = stringify({ topic, partition, offset, timestamp }).slice(0, -1);
   const decoded = { key: key && schemaOf(key), value: value && schemaOf(value) };
   const after = JSON.stringify({ headers: jsonHeaders(headers), decoded }).slice(1);
-  return Buffer.from(
-    `${before},"key":${jsonText(record.key, key)},"value":${jsonText(record.value, value)},${after}\n`,
-  );
+  return `${before},"key":${jsonText(record.key, key)},"value":${jsonText(record.value, value)},${after}\n`;
 }
 
 function stringify<Line extends { readonly timestamp: Int64 }>(line: Line): string {
@@ -60,6 +59,5 @@ export function jsonHeaders(headers: ConsumedRecord['headers']) {
 /** Bytes that are not UTF-8 become `{"base64": ...}`, so that no information is lost. */
 export function jsonValue(bytes: Buffer | null): string | { readonly base64: string } | null {
   if (bytes === null) return null;
-  const decoded = bytes.toString('utf8');
-  return Buffer.from(decoded, 'utf8').equals(bytes) ? decoded : { base64: bytes.toString('base64') };
+  return decodeUtf8(bytes, 0, bytes.length) ?? { base64: bytes.toString('base64') };
 }

@@ -3,7 +3,12 @@
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import type { ConsumedRecord } from '../../../../client/consumer/fetching/fetched-batch.ts';
 import { isDecodedInternalTopic } from '../../../../client/schemas/internal-topics/internal-topics.ts';
-import { type DecodedPart, type DecodedRecord, RecordDecoder } from '../../../../client/schemas/record-decoder.ts';
+import {
+  type DecodedContent,
+  type DecodedPart,
+  type DecodedRecord,
+  RecordDecoder,
+} from '../../../../client/schemas/record-decoder.ts';
 import type { RegistryClient } from '../../../../client/schemas/registry-client.ts';
 import type { SchemaLookup } from '../../../../client/schemas/registry-types.ts';
 import { visibleText } from '../../../../common/base/text/visible-text.ts';
@@ -49,6 +54,8 @@ export class Decoding {
   readonly #search: SearchParameters;
   readonly #hasTexts: TextFilter;
   readonly #filters: readonly FieldFilter[];
+  readonly #readsKey: boolean;
+  readonly #readsValue: boolean;
   #decoder!: RecordDecoder;
   #cluster!: Cluster;
   #registry: Promise<RegistryClient> | undefined;
@@ -75,6 +82,8 @@ export class Decoding {
     this.#hasTexts = compileTextFilter({ ...search, isKeyExact: search.keyMatch === 'exact' });
     const conditions = [options.filter, search.filter || undefined];
     this.#filters = conditions.filter((each) => each !== undefined).map(compileFieldFilter);
+    this.#readsKey = this.#isRead('key');
+    this.#readsValue = this.#isRead('value');
   }
 
   /** The registry is located lazily, when a record first references a schema. */
@@ -98,8 +107,8 @@ export class Decoding {
     const decoded = this.#decoder.decode({
       topic: record.topic,
       // The key of an internal record determines how its value is decoded.
-      key: this.#isRead('key') || isDecodedInternalTopic(record.topic) ? record.key : null,
-      value: this.#isRead('value') ? record.value : null,
+      key: this.#readsKey || isDecodedInternalTopic(record.topic) ? record.key : null,
+      value: this.#readsValue ? record.value : null,
       headers: record.headers,
     });
     return decoded instanceof Promise
@@ -123,17 +132,10 @@ export class Decoding {
   #shown(record: UnpackedRecord, { key, value }: DecodedRecord): Shown {
     this.#report(record, 'key', key);
     this.#report(record, 'value', value);
-    const [newKey, newValue] = [key, value].map((part) => (part?.kind === 'decoded' ? part : undefined));
+    const newKey = key?.kind === 'decoded' ? key : undefined;
+    const newValue = value?.kind === 'decoded' ? value : undefined;
     const json = { key: newKey?.json, value: newValue?.json };
-    if (!this.#hasTexts(record, json)) return undefined;
-    if (this.#filters.length > 0) {
-      const filtered = { ...record, key: newKey ?? record.key, value: newValue ?? record.value };
-      this.sample.add(filtered);
-      const onFailure = (reason: string): void => {
-        this.failures = addFailures(this.failures, { records: 1, first: `${placeOf(record)}: ${reason}` });
-      };
-      if (!this.#filters.every((filter) => filter.matches(filtered, onFailure))) return undefined;
-    }
+    if (!this.#hasTexts(record, json) || !this.#passesFilters(record, newKey, newValue)) return undefined;
     if ((key === undefined && value === undefined) || this.#options.decode === false) return record;
     if (this.#output === 'off') return { ...record, json };
     return {
@@ -145,6 +147,16 @@ export class Decoding {
       packed: record.packed ?? record,
       decoded: { key, value },
     };
+  }
+
+  #passesFilters(record: UnpackedRecord, key: DecodedContent | undefined, value: DecodedContent | undefined): boolean {
+    if (this.#filters.length === 0) return true;
+    const filtered = (key ?? value) ? { ...record, key: key ?? record.key, value: value ?? record.value } : record;
+    this.sample.add(filtered);
+    const onFailure = (reason: string): void => {
+      this.failures = addFailures(this.failures, { records: 1, first: `${placeOf(record)}: ${reason}` });
+    };
+    return this.#filters.every((filter) => filter.matches(filtered, onFailure));
   }
 
   /**

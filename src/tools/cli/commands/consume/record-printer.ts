@@ -34,7 +34,7 @@ export class RecordPrinter implements AsyncDisposable {
   /** Cleared after the first warning. */
   #ambiguousNulls: readonly ('key' | 'value')[];
   /** Waits for the first record or a successful end, so that a failed command does not replace the output file. */
-  #header: Buffer | undefined;
+  #header: string | undefined;
   #reportedFailures = 0;
   readonly #report: CsvReport | undefined;
   readonly #options: ConsumeOptions;
@@ -56,10 +56,8 @@ export class RecordPrinter implements AsyncDisposable {
     const report = options.columns === undefined ? undefined : new CsvReport(options.columns);
     if (report !== undefined && format !== 'csv') throw invalidArgument('--format', format, '--columns requires csv');
     this.#report = report;
-    this.#header = format === 'csv' ? Buffer.from(report?.header ?? CSV_HEADER) : undefined;
-    this.#format = report
-      ? (record) => Buffer.from(report.line(record))
-      : (options.formatter ?? recordFormatter(format));
+    this.#header = format === 'csv' ? (report?.header ?? CSV_HEADER) : undefined;
+    this.#format = report ? (record) => [report.line(record)] : (options.formatter ?? recordFormatter(format));
     this.#ambiguousNulls = options.json ? [] : ambiguousNulls(options.format);
     this.#filter = recordFilter(options);
     this.#unpack = recordUnpacker(options.unpack);
@@ -87,7 +85,7 @@ export class RecordPrinter implements AsyncDisposable {
     if (record === undefined || (this.#filter !== undefined && !this.#filter(record))) return true;
     if (this.#ambiguousNulls.length > 0) this.#warnAboutNull(record);
     const line = this.#format(this.#showsCharacters ? withCharacters(record) : record, this.count);
-    const written = this.#writer.write(this.#header === undefined ? line : Buffer.concat([this.#header, line]));
+    const written = this.#writer.write(this.#header === undefined ? line : [this.#header, ...line]);
     this.#header = undefined;
     const more = ++this.count < this.max;
     return written === undefined ? more : written.then(() => more);
@@ -149,7 +147,7 @@ export class RecordPrinter implements AsyncDisposable {
       if (this.#isIncomplete) throw new SluiceError('INTERRUPTED', message);
       return printMessage(`note: ${visibleText(message)}; to keep a partial result, write to a new file`);
     }
-    if (this.#header !== undefined) await this.#writer.write(this.#header);
+    if (this.#header !== undefined) await this.#writer.write([this.#header]);
     await this.#writer.close();
     const unseen = this.count === 0 ? [] : (this.#report?.unseenColumns ?? []);
     if (unseen.length > 0)

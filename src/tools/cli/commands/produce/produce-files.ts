@@ -293,6 +293,7 @@ function recordBuilder(topic: string, options: ProduceOptions): (input: InputRec
     const [key, value] = keyAndValue('--header', text);
     return { key, value };
   });
+  const fixedHeaders = headers.length === 0 ? undefined : headers;
   const keepsPartitions = options.keepPartitions || (options.format !== 'json' && options.format !== 'csv');
   let hasWarned = false;
   // The parsers reject such a timestamp, except in an export.
@@ -302,14 +303,14 @@ function recordBuilder(topic: string, options: ProduceOptions): (input: InputRec
     printWarning(`timestamp ${timestamp} is sent as a time in 1970, because timestamps are in milliseconds`);
     return timestamp;
   };
-  return ({ key, value, ...rest }) => ({
+  return (input) => ({
     // The topic in a line of `consume --json` is the one that the record was read from.
-    topic: options.format === 'json' ? topic : (rest.topic ?? topic),
-    partition: fixedPartition ?? (keepsPartitions ? rest.partition : undefined),
-    key: key ?? options.key ?? null,
-    value: options.tombstones && value?.length === 0 ? null : value,
-    headers: rest.headers === undefined ? headers : [...rest.headers, ...headers],
-    timestamp: warnIfSeconds(rest.timestamp),
+    topic: options.format === 'json' ? topic : (input.topic ?? topic),
+    partition: fixedPartition ?? (keepsPartitions ? input.partition : undefined),
+    key: input.key ?? options.key ?? null,
+    value: options.tombstones && input.value?.length === 0 ? null : input.value,
+    headers: input.headers === undefined ? fixedHeaders : [...input.headers, ...headers],
+    timestamp: warnIfSeconds(input.timestamp),
   });
 }
 
@@ -354,7 +355,7 @@ class Reporter {
             timestamp,
           })
         : `${topic}\t${partition}\t${offset}\t${timestamp}`;
-      await this.#writer.write(Buffer.from(`${line}\n`));
+      await this.#writer.write([line, '\n']);
     } catch (error) {
       if (!(error instanceof OutputClosedError)) this.#firstFailure ??= error;
     }

@@ -47,7 +47,7 @@ export function decodedRecord(record: ConsumedRecord, { key, value }: Decoded = 
 }
 
 /** A line of `sluice consume --json`, with `--decode` if something is decoded. */
-export function recordLine(record: ConsumedRecord, { key, value }: Decoded = {}): Uint8Array {
+export function recordLine(record: ConsumedRecord, { key, value }: Decoded = {}): string {
   if (key === undefined && value === undefined) return jsonLine(record);
   return decodedJsonLine(record, { key: partOf(key, record.key), value: partOf(value, record.value) });
 }

@@ -114,7 +114,7 @@ async function exportRecords(request: ApiRequest): Promise<Download> {
   const report = columns ? new CsvReport(columns) : undefined;
   const render = (record: ConsumedRecord, decoded: Decoded | undefined): string => {
     if (report !== undefined) return report.line(decodedRecord(record, decoded));
-    return format === 'csv' ? csvLine(decodedRecord(record, decoded)) : recordLine(record, decoded).toString();
+    return format === 'csv' ? csvLine(decodedRecord(record, decoded)) : recordLine(record, decoded);
   };
   const isDecoded = query.get('decode') === '1' || report !== undefined;
   const search = await searchOf(
