@@ -76,6 +76,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'crashed-consumer': { directory: 'clients', description: 'How long a group stalls when a member is killed' },
   serializers: { directory: 'clients', description: 'CPU time of the serializers compared with common libraries' },
   'csv-import': { directory: 'clients', description: 'Time and memory of produce for CSV, compared with JSON lines' },
+  commands: { directory: 'tools', description: 'CPU time of the CLI and the console, compared with kcat, jq and grep' },
   'test-cluster': {
     directory: 'testing',
     description: 'The cost of a test with sluice/testing, compared with starting Kafka',
