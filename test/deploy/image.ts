@@ -8,6 +8,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, write
 import { basename, join } from 'node:path';
 import { cacheDirectory, projectRoot } from '../harness/system/paths.ts';
 import { runSuccessfully } from '../harness/system/program.ts';
+import { isRealRoot } from '../harness/system/sandbox.ts';
 import { type Available, absent, buildOnce, findCommand } from '../harness/system/toolchain.ts';
 
 export const IMAGE = 'docker.io/library/sluice:latest';
@@ -45,7 +46,7 @@ const NO_INPUT = /^(test|docs|bench|examples|deploy\/helm|\.ci|\.github)\/|\.md$
  * the layers of the one before, and needs the network only if the packages have changed.
  */
 export async function findImageStore(): Promise<Available<string>> {
-  if (process.getuid?.() !== 0) return absent('Podman needs Linux and root');
+  if (!isRealRoot()) return absent('Podman needs Linux and root');
   const missing = ['podman', 'debootstrap'].find((name) => findCommand(name) === undefined);
   if (missing !== undefined) return absent(`no ${missing}: install the system packages of part_deploy in .ci/nightly`);
   const base = join(cacheDirectory(), `podman-base-${digestOf([MAKE_BASE_IMAGE])}`);

@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '../../src/common/base/until.test-support.ts';
+import { isRealRoot } from '../harness/system/sandbox.ts';
 import { type Available, absent, findCommand } from '../harness/system/toolchain.ts';
 import { type ApiServer, SERVICES } from './api-server.ts';
 import { exportImages, PAUSE_IMAGE } from './pod-images.ts';
@@ -63,7 +64,7 @@ kubelet --config node/kubelet.json --kubeconfig kubeconfig --root-dir "$PWD/node
 
 /** Resolves when the node is ready. It has these names for the image of Sluice, and a few empty volumes. */
 export async function startKubelet(api: ApiServer, imageNames: readonly string[]): Promise<Available<true>> {
-  if (process.getuid?.() !== 0) return absent('the kubelet needs Linux and root');
+  if (!isRealRoot()) return absent('the kubelet needs Linux and root');
   const plugins = CNI_DIRECTORIES.find((folder) => existsSync(join(folder, 'bridge')));
   if (plugins === undefined || findCommand('containerd') === undefined)
     return absent('install the system packages containerd and containernetworking-plugins');

@@ -2,14 +2,13 @@
  * A Linux server without Node, for the recipes that change a machine. It is this sandbox with overlays on the directories that
  * change. Shell functions stand in for systemd.
  */
-import { readFileSync } from 'node:fs';
 import { NODE_LICENSE_FLAGS } from '../compat/node-license.ts';
 import { codePath } from '../harness/system/paths.ts';
 import { type ProgramOptions, runSuccessfully } from '../harness/system/program.ts';
-import { insideSandbox } from '../harness/system/sandbox.ts';
+import { insideSandbox, isRealRoot } from '../harness/system/sandbox.ts';
 
 /** In a namespace of users there is only one user. */
-export const hasUsers = insideSandbox() && /\b4294967295$/m.test(readFileSync('/proc/self/uid_map', 'utf8'));
+export const hasUsers = insideSandbox() && isRealRoot();
 export const skip = !hasUsers && process.env['CI'] !== 'true' && 'creating a user needs a sandbox of root';
 
 const MACHINE = `

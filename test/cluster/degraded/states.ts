@@ -214,11 +214,12 @@ async function tiered(client: Observer, prefix: string, replicas: readonly numbe
   await client.require(localStart, reaches(1));
   const remote = read(name, 0, TIMEOUT_MS);
   // Kafka responds without records if a remote read takes longer than `remote.fetch.max.wait.ms`.
+  const mayBeLate = () => client.phase === 'after' && client.cluster.system.name === 'kafka';
   const hasRecords = ({ responses }: NonNullable<typeof remote.response>) =>
     Boolean(responses[0]?.partitions[0]?.records?.length);
   const observeReads = () =>
     Promise.all([
-      client.observe('fetch from the store', remote, client.phase === 'after' ? { until: hasRecords } : {}),
+      client.observe('fetch from the store', remote, mayBeLate() ? { until: hasRecords } : {}),
       client.observe('fetch the end of a tiered topic', read(name, 2)),
       client.observe('search the store by time', offsetAt(name, 0), {
         select: ({ topics }) => ({ ...topics[0]!.partitions[0], timestamp: null }),

@@ -1,6 +1,7 @@
 /** A real file system in an image file, whose power a test can cut. Needs root, and xfsprogs for both file systems. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
+import { isRealRoot } from '../system/sandbox.ts';
 import { type SmallDisk, smallDiskAt } from './small-disk.ts';
 
 export const FILE_SYSTEMS = ['ext4', 'xfs'] as const;
@@ -39,10 +40,4 @@ export function mountLoopDisk(directory: string, { fileSystem, image, bytes }: L
       mount();
     },
   });
-}
-
-/** A sandbox can map an ordinary user to uid 0. Only the initial user namespace, which maps every ID, may mount a block device. */
-function isRealRoot(): boolean {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0) return false;
-  return /^\s*0\s+0\s+4294967295$/m.test(readFileSync('/proc/self/uid_map', 'utf8'));
 }

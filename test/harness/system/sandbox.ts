@@ -97,3 +97,9 @@ export function runCommand(
     });
   });
 }
+
+/** A sandbox can map an ordinary user to uid 0. Only the initial user namespace, which maps every ID, may mount a block device. */
+export function isRealRoot(): boolean {
+  if (process.platform !== 'linux' || process.getuid?.() !== 0) return false;
+  return /^\s*0\s+0\s+4294967295$/m.test(readFileSync('/proc/self/uid_map', 'utf8'));
+}
