@@ -2,6 +2,7 @@
  * Installs the programs of these tests before the tests run in a sandbox without internet access, and prints what is
  * missing. With CI=true, a missing program is an error. Run: node test/deploy/prepare.ts
  */
+import { findRuntime } from '../harness/system/runtimes.ts';
 import type { Available } from '../harness/system/toolchain.ts';
 import { findImageStore } from './image.ts';
 import { prepareSystems } from './systems.ts';
@@ -15,5 +16,6 @@ function report(name: string, { reason }: Available<unknown>): void {
 
 for (const name of TOOLS) report(name, await findTool(name));
 for (const [language, find] of Object.entries(TESTCONTAINERS)) report(`Testcontainers for ${language}`, await find());
+report('Bun', await findRuntime('bun'));
 report('image', await findImageStore());
 await prepareSystems();
