@@ -6,6 +6,7 @@ import { eventually } from '../../src/common/base/until.test-support.ts';
 import { partitionOfKey } from '../../src/common/records/murmur2.ts';
 import { startCluster, type TestCluster } from '../../src/testing/index.ts';
 import { type AnyConsole, ConsolePage, serveConsoleOf, skipReason } from '../harness/console/browser.ts';
+import { consoleAt } from '../harness/console/console-client.ts';
 
 describe('sending a record in a browser', { skip: skipReason }, () => {
   let cluster: TestCluster;
@@ -44,10 +45,19 @@ describe('sending a record in a browser', { skip: skipReason }, () => {
     const fault = cluster.addFault({ requests: 'Produce', when: 'after', error: 'REQUEST_TIMED_OUT' });
     await submit();
     await fault.waitForHits(1, { timeoutMs: 60_000 });
-    skippedMs += 15_000;
+    skippedMs += 45_000;
     await error().getByText('it may still be stored').waitFor();
     fault();
     assert.equal((await cluster.records('slow')).length, 1);
+  });
+
+  it('sends the record even if a broker hangs during the check for outages', async () => {
+    await page.page.goto('about:blank');
+    const fault = cluster.addFault({ requests: 'Metadata', clientId: 'sluice-console', times: 1, delayMs: 60_000 });
+    const records = [{ key: null, value: 'desk' }];
+    const sent = await consoleAt(served.url).call('POST', '/api/topics/slow/records', { records });
+    assert.deepEqual([sent, fault.hits], [[{ partition: 0, offset: '1' }], 1]);
+    fault();
   });
 
   it('sends nothing to a partition without a leader, and avoids it for a record without a key', async () => {

@@ -27,6 +27,8 @@ import { avoidingOutages } from './write-outages.ts';
  * High enough that the topic's max.message.bytes is the effective limit, so that the broker's error names that limit.
  */
 export const MAX_REQUEST_BYTES = 64 * 1024 * 1024;
+/** Allows two retries after requests to a hung broker, and ends before the usual 60-second timeout of a reverse proxy. */
+const DELIVERY_TIMEOUT_MS = 45_000;
 
 const DATA = either(
   'a string, null or {"base64": ...}',
@@ -52,7 +54,7 @@ export async function produceRecords({ cluster, schemas, params, body }: ApiRequ
     throw explained(error, topic);
   });
   await using producer = new ProducerCore(cluster, {
-    deliveryTimeoutMs: cluster.options.operationTimeoutMs,
+    deliveryTimeoutMs: DELIVERY_TIMEOUT_MS,
     createTopics: false,
     lingerMs: 0,
     ...allowRecordsUpTo(MAX_REQUEST_BYTES),

@@ -3,9 +3,11 @@
 import { availablePartitions } from '../../../../client/admin/availability.ts';
 import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import type { PartitionInfo } from '../../../../client/cluster/metadata-cache.ts';
+import { isOutage } from '../../../../client/cluster/silent-brokers.ts';
 import type { ProducerRecord } from '../../../../client/producer/producer-record.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
 import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
+import { withTimeout } from '../../../../common/base/scheduling/waiting.ts';
 import { partitionName } from '../../../../common/base/units.ts';
 import { partitionOfKey } from '../../../../common/records/murmur2.ts';
 import { partitionHealth } from '../../../../server/inspect/partition-health.ts';
@@ -13,8 +15,27 @@ import { readMinIsr } from '../../../inspect/cluster/min-isr.ts';
 import { readAddingReplicas, silentReplicas } from '../../../inspect/cluster/replica-status.ts';
 import { readTopic } from '../views/topics.ts';
 
-/** Rejects if the partition of any record is unavailable. Records with neither a key nor a partition get an available one. */
-export async function avoidingOutages(
+/** Enough to find that a broker hangs. */
+const MAX_CHECK_MS = 6000;
+
+/**
+ * Rejects if the partition of any record is known to be unavailable. Records with neither a key nor a partition get an available
+ * one. A check that takes too long proves nothing, because it may be waiting for a broker that the records do not need.
+ */
+export function avoidingOutages(
+  cluster: Cluster,
+  topic: string,
+  records: readonly ProducerRecord[],
+): Promise<readonly ProducerRecord[]> {
+  const checked = checkedRecords(cluster, topic, records).catch((error: unknown) => {
+    if (!(error instanceof SluiceError && (isOutage(error) || error.code === 'CLUSTER_UNREACHABLE'))) throw error;
+    const options = { retriable: true, remedy: 'The overview shows the cause.' };
+    throw new SluiceError(error.code, `Nothing was sent, because ${error.message.replace(/\.$/, '')}.`, options);
+  });
+  return withTimeout(cluster.dependencies.clock, MAX_CHECK_MS, checked, () => records);
+}
+
+async function checkedRecords(
   cluster: Cluster,
   topic: string,
   records: readonly ProducerRecord[],
@@ -32,11 +53,8 @@ export async function avoidingOutages(
     const partition = wanted[index] ?? available;
     const reason = outages.get(partition);
     if (reason === undefined) return { ...record, partition };
-    const message = `Nothing was sent, because ${partitionName(topic, partition)} is unavailable: ${reason}.`;
-    throw new SluiceError('LEADER_NOT_AVAILABLE', message, {
-      retriable: true,
-      remedy: 'The overview shows the cause.',
-    });
+    const message = `${partitionName(topic, partition)} is unavailable: ${reason}`;
+    throw new SluiceError('LEADER_NOT_AVAILABLE', message, { retriable: true });
   });
 }
 
