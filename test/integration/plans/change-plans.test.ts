@@ -37,6 +37,18 @@ const resetOf = (topic: string, to: string) => ({ to, topics: [{ topic }], dryRu
 const CASES: readonly (readonly [request: string, body: object, command: string, says: RegExp])[] = [
   ['PATCH /subjects/order', { compatibility: 'NONE' }, 'schemas config order --compatibility none', /Every valid/],
   ['POST /topics', { name: 'new' }, 'topics create new', /create the topic new/],
+  [
+    'POST /topics',
+    { name: 'new', configs: { 'cleanup.policy': 'compact', 'retention.ms': '1000' } },
+    'topics create new --config cleanup.policy=compact --config retention.ms=1000',
+    /Topic new ignores retention.ms/,
+  ],
+  [
+    'PATCH /configs/topic/paying',
+    { set: { 'cleanup.policy': 'compact' } },
+    'topics alter paying --config cleanup.policy=compact',
+    /Topic paying ignores retention.ms/,
+  ],
   ['DELETE /topics/orders', {}, 'topics delete orders', /read by 1 group \(billing\)/],
   ['DELETE /topics/failing', {}, 'topics delete failing', /jobs of 1 queue \(failing\)/],
   ['POST /topics/orders/partitions', { count: 2 }, 'topics alter orders -p 2', /before its older ones/],

@@ -111,6 +111,16 @@ function* retention(state: Transition): Generator<Effect> {
   }
 }
 
+/** Brokers accept a retention limit for every topic, but enforce it only with the `delete` policy. Returns sentences. */
+export function ignoredRetention(subject: string, values: Values): string[] {
+  const policy = values['cleanup.policy'];
+  if (policy === undefined || has(values, 'delete')) return [];
+  const remedy = `To enforce it, set cleanup.policy to ${[...wordsOf(policy), 'delete'].join()}.`;
+  return ['retention.ms', 'retention.bytes']
+    .filter((config) => limitOf(values[config]) < NO_LIMIT)
+    .map((config) => `${subject} ignores ${config}, because its cleanup.policy is ${policy || 'empty'}. ${remedy}`);
+}
+
 function* compaction(state: Transition): Generator<Effect> {
   if (!has(state.after, 'compact')) return;
   const loss = (summary: string, minAgeMs = 0): EffectLoss => {

@@ -20,6 +20,7 @@ import {
   type Effect,
   GROUP_CONFIGS,
   groupEffects,
+  ignoredRetention,
   TOPIC_CONFIGS,
   topicEffects,
 } from './config-effects.ts';
@@ -87,7 +88,7 @@ export async function planConfigChange(
   const nowMs = cluster.dependencies.clock.wallMs();
   const ofNewTopics = type === 'broker' ? topicEffects({ ...transition, partitions: [], nowMs }) : [];
   const rules = [...topicRules(change, ofNewTopics, topics), ...otherRules(change, transition)];
-  const ignored = ignoredRetention(change, transition);
+  const ignored = ignoredLimits(change, transition);
   if (rules.length === 0) return { action, warnings: ignored };
   // A harmless change has no identity, so its confirmation is refused if it has become harmful.
   const identity = {
@@ -198,14 +199,11 @@ function otherRules(change: ConfigChange, transition: Transition): string[] {
   return [...brokerEffects(transition)].map((text) => `On ${resourceOf(change)}, ${text}.`);
 }
 
-/** Brokers accept a retention limit for every topic, but enforce it only with the `delete` policy. */
-function ignoredRetention({ type, name, set = {} }: ConfigChange, { after }: Transition): string[] {
-  const policy = after['cleanup.policy'];
-  if (type !== 'topic' || wordsOf(policy).includes('delete')) return [];
-  const remedy = `To enforce it, set cleanup.policy to ${[...wordsOf(policy), 'delete'].join()}.`;
-  return ['retention.ms', 'retention.bytes']
-    .filter((config) => Number(set[config]) >= 0)
-    .map((config) => `Topic ${name} ignores ${config}, because its cleanup.policy is ${policy || 'empty'}. ${remedy}`);
+/** A new policy also ends the limits that the change does not mention. */
+function ignoredLimits({ type, name, set = {} }: ConfigChange, { before, after }: Transition): string[] {
+  if (type !== 'topic') return [];
+  const limits = wordsOf(before['cleanup.policy']).includes('delete') ? after : set;
+  return ignoredRetention(`Topic ${name}`, { ...limits, 'cleanup.policy': after['cleanup.policy'] ?? 'delete' });
 }
 
 function internalTopicWarnings(topics: readonly AffectedTopic[]): string[] {

@@ -133,7 +133,7 @@ export async function planReset(
   const topics = changes.map(({ topic }) => topic);
   const time = target.to === 'timestamp' ? target.timestamp : undefined;
   const isFuture = time !== undefined && time > cluster.dependencies.clock.wallMs();
-  const skipping = changes.filter((change) => (distanceOf(change) ?? 0) > 0);
+  const skipping = changes.filter(({ current, next }) => current !== undefined && next > current);
   return withUnreadableTopics(cluster, changes, {
     action: `reset the offsets of group ${group} in ${formatCounted(changes.length, 'partition')}`,
     targets: changes.map((change) => {
@@ -158,7 +158,7 @@ export async function planReset(
     identity: {
       ...(await topicIdentity(cluster, topics)),
       ...groupIdentity(group, exists ? isShare : undefined),
-      // The group's offsets may move, but not so that the reset skips records where the preview skipped none.
+      // The group's offsets may move, and records may be deleted, but a rewind must not turn into a move forward.
       ...Object.fromEntries(
         skipping.map((each) => [`the offset of ${partitionName(each.topic, each.partition)}`, true]),
       ),

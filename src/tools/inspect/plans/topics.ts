@@ -12,7 +12,8 @@ import { SYSTEM_TOPICS } from '../../../server/config/system-topics.ts';
 import { deletionProblem, topicPolicy } from '../../../server/state/topic-policy.ts';
 import { allowedClusterOperations, allowedTopicOperations } from '../cluster/allowed-operations.ts';
 import { readLogRanges } from '../cluster/log-ranges.ts';
-import { readOverrides, wordsOf } from './config-transitions.ts';
+import { ignoredRetention } from './config-effects.ts';
+import { readOverrides, type Values, wordsOf } from './config-transitions.ts';
 import { idsOf, readersOf, whoLosesData } from './data-loss.ts';
 import { whoIsCutOff } from './lost-access.ts';
 import { countedNames } from './name-list.ts';
@@ -22,8 +23,11 @@ import { withRejectedParts } from './rejections.ts';
 
 const MAX_CHECKED_TOPICS = 100;
 
-export function planTopicCreation(names: readonly string[]): Plan {
-  return { action: `create ${names.length === 1 ? `the topic ${names[0]}` : formatCounted(names.length, 'topic')}` };
+export function planTopicCreation(names: readonly string[], configs: Values = {}): Plan {
+  return {
+    action: `create ${names.length === 1 ? `the topic ${names[0]}` : formatCounted(names.length, 'topic')}`,
+    warnings: ignoredRetention(names.length === 1 ? `Topic ${names[0]}` : 'Each topic', configs),
+  };
 }
 
 export interface TopicDeletionPlan extends Plan {

@@ -270,6 +270,13 @@ export const RACES: readonly Race[] = [
     refused: outdated('the offset of \\S+'),
   },
   {
+    title: 'the records that were to be read again are deleted',
+    requests: [['POST /groups/NAME/offsets', { ...RESET[1], to: 'earliest' }]],
+    prepare: all(TOPIC, RESET_LINE),
+    meanwhile: all('produce NAME', 'topics delete-records NAME --before end'),
+    refused: outdated('the offset of \\S+'),
+  },
+  {
     title: 'records arrive for a group that has read all others',
     requests: [RESET],
     prepare: all(TOPIC, RESET_LINE),

@@ -43,7 +43,7 @@ export async function createTopics(names: readonly string[], options: CreateTopi
     ({ name, id, partitions, replicationFactor }) => ({ name, id, partitions, replicationFactor }),
   );
   const accepted = outcomes.filter(({ ok }) => ok).map(({ name }) => name);
-  if (accepted.length > 0) await confirm(options, () => planTopicCreation(accepted), 'never');
+  if (accepted.length > 0) await confirm(options, () => planTopicCreation(accepted, settings.configs), 'never');
   if (options.dryRun && !options.json) printMessage(dryRunMessage());
 }
 

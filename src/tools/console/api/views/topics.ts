@@ -61,7 +61,8 @@ export const topicRoutes: readonly Route[] = [
     path: '/api/topics',
     plan: ({ admin, body }) => {
       const topic = newTopicOf(body);
-      return validated(planTopicCreation([topic.name]), () => admin.createTopic(topic, { validateOnly: true }));
+      const plan = planTopicCreation([topic.name], topic.configs);
+      return validated(plan, () => admin.createTopic(topic, { validateOnly: true }));
     },
     handle: createTopic,
   },
