@@ -116,6 +116,22 @@ describe('the console of a restricted user', { skip: skipReason }, () => {
     await page.page.getByRole('region', { name: 'Controllers' }).getByText(needed).waitFor();
   });
 
+  it('says which permission a denied page requires', async () => {
+    await client.admin().createAcls([allow('ann', 'describe', 'topic', 'catalog')]);
+    await client.admin().createTopic({ name: 'catalog', partitions: 1 });
+    await client.producer().send({ topic: 'catalog', value: 'a' });
+    const pages = {
+      'Describe permission on the cluster': ['/users', '/acls', '/mirrors', '/brokers'],
+      'DescribeConfigs permission on the cluster': ['/quotas', '/clients'],
+      'Describe permission on the topic': ['/topics/payroll'],
+      'DescribeConfigs permission on the topic': ['/topics/orders/config'],
+      'Read permission on the topic': ['/topics/catalog/records'],
+      'Describe permission on the group': ['/groups/billing'],
+    };
+    for (const [permission, paths] of Object.entries(pages))
+      for (const path of paths) await visit(path, `Ask an administrator for ${permission}.`);
+  });
+
   it('does not say that a group is idle if its topics are hidden', async () => {
     await client.admin().createAcls([allow('ann', 'describe', 'group', 'salaries')]);
     await visit('/groups/salaries', COVERAGE, 'The group reads no topic that you can see');

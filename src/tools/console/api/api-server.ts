@@ -16,6 +16,7 @@ import type { ConsoleSettings } from '../../../server/http/settings.ts';
 import { readJson } from '../../../server/http/validation.ts';
 import type { ErrorResponse, OidcLoginResponse, Session } from './api-types.ts';
 import type { ConsoleConnection } from './console-connection.ts';
+import { namingPermission } from './missing-permission.ts';
 import { planRoutesOf, withPreviewCheck } from './plan-routes.ts';
 import { ResponseTiming } from './response-timing.ts';
 import type { Route } from './route.ts';
@@ -179,6 +180,7 @@ export class ApiServer {
     };
     return connection
       .guarded(() => route.handle(request))
+      .catch((error: unknown) => Promise.reject(route.method === 'GET' ? namingPermission(error, route.needs) : error))
       .finally(() => {
         response.setHeader('server-timing', timing.header);
         if (isChange && route.plan !== 'changes nothing') snapshots.changed();

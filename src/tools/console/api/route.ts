@@ -11,6 +11,7 @@ import type { Clock } from '../../../common/base/clock.ts';
 import type { Logger } from '../../../common/base/logging/logger.ts';
 import type { Params, RoutePattern } from '../../../server/http/router.ts';
 import type { Plan } from '../../inspect/plans/plan.ts';
+import type { NeededPermissions } from './missing-permission.ts';
 import type { UserSchemas } from './schemas/user-schemas.ts';
 import type { Snapshots } from './snapshot/snapshots.ts';
 
@@ -43,6 +44,7 @@ export type Route = ReadingRoute | ChangingRoute;
 interface ReadingRoute extends AnyRoute {
   readonly method: 'GET';
   readonly plan?: undefined;
+  readonly needs?: NeededPermissions;
 }
 
 interface ChangingRoute extends AnyRoute {
@@ -51,6 +53,7 @@ interface ChangingRoute extends AnyRoute {
    * records or jobs, or if it `changes nothing`.
    */
   readonly plan: ((request: ApiRequest) => Plan | Promise<Plan>) | 'only adds' | 'changes nothing';
+  readonly needs?: undefined;
 }
 
 interface AnyRoute extends RoutePattern {

@@ -17,6 +17,7 @@ import { choiceParameter, numberParameter } from '../../../../server/http/valida
 import { CSV_HEADER, csvLine } from '../../../inspect/record-text/csv-line.ts';
 import { CsvReport } from '../../../inspect/record-text/csv-report.ts';
 import type { BrowsedRecord, ChosenDecoder, ErrorResponse, RecordsEvent } from '../api-types.ts';
+import { namingPermission, READS_TOPIC } from '../missing-permission.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
 import type { ExportedLines } from './export-outcomes.ts';
@@ -29,8 +30,8 @@ import { MAX_SORTED_RECORDS, type RecordSearch, type SearchEvent, searchRecords 
 import { parseStart } from './search-start.ts';
 
 export const recordRoutes: readonly Route[] = [
-  { method: 'GET', path: '/api/topics/:name/records', handle: browseRecords },
-  { method: 'GET', path: '/api/topics/:name/record', handle: downloadRecord },
+  { method: 'GET', path: '/api/topics/:name/records', needs: READS_TOPIC, handle: browseRecords },
+  { method: 'GET', path: '/api/topics/:name/record', needs: READS_TOPIC, handle: downloadRecord },
   {
     method: 'POST',
     path: '/api/topics/:name/records',
@@ -38,7 +39,7 @@ export const recordRoutes: readonly Route[] = [
     handle: produceRecords,
   },
   ...importRoutes,
-  { method: 'GET', path: '/api/topics/:name/export', handle: exportRecords },
+  { method: 'GET', path: '/api/topics/:name/export', needs: READS_TOPIC, handle: exportRecords },
 ];
 
 const DEFAULT_LIMIT = 100;
@@ -82,7 +83,7 @@ async function* eventLines(search: RecordSearch<BrowsedRecord>): AsyncGenerator<
   try {
     for await (const event of runCountedSearch(search)) yield toLines(event);
   } catch (error) {
-    if (!search.signal.aborted) yield toLines({ type: 'damage', error });
+    if (!search.signal.aborted) yield toLines({ type: 'damage', error: namingPermission(error, READS_TOPIC) });
   }
 }
 

@@ -2,6 +2,7 @@
 import { type ClientMetrics, clientMetrics } from '../../../../client/admin/client-metrics.ts';
 import type { MeasuredClient } from '../../../../server/broker/client-metrics/client-metrics.ts';
 import type { ClientList, ClientSummary } from '../api-types.ts';
+import { READS_CONFIGS } from '../missing-permission.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 const PRODUCER = 'org.apache.kafka.producer.';
@@ -35,7 +36,9 @@ const CONSUMER_METRICS: Readonly<Record<keyof ClientSummary['consumer'], string>
 const METRICS = [...Object.values(PRODUCER_METRICS), ...Object.values(CONSUMER_METRICS)];
 
 /** The clients of all brokers. */
-export const clusterClientRoutes: readonly Route[] = [{ method: 'GET', path: '/api/clients', handle: listAll }];
+export const clusterClientRoutes: readonly Route[] = [
+  { method: 'GET', path: '/api/clients', needs: READS_CONFIGS, handle: listAll },
+];
 
 async function listAll({ cluster, signal }: ApiRequest): Promise<ClientList> {
   const clients = await clientMetrics(cluster, METRICS, { signal });
@@ -52,7 +55,7 @@ export function clientRoutes(readClients: () => readonly MeasuredClient[]): read
     });
     return { clients: summariesOf(clients), isOfOneBroker: true };
   };
-  return [{ method: 'GET', path: '/api/clients', handle }];
+  return [{ method: 'GET', path: '/api/clients', needs: READS_CONFIGS, handle }];
 }
 
 function summariesOf(clients: readonly ClientMetrics[]): ClientSummary[] {

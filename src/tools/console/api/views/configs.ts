@@ -12,6 +12,7 @@ import { checkedBody } from '../../../../server/http/validation.ts';
 import { checkNoLockout, planConfigChange } from '../../../inspect/plans/configs.ts';
 import { validated } from '../../../inspect/plans/rejections.ts';
 import type { ChangeConfigsRequest, ConfigEntry, ConfigResourceType, Done } from '../api-types.ts';
+import { READS_CONFIGS } from '../missing-permission.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 const TYPES: readonly string[] = ['topic', 'broker', 'group'] satisfies ConfigResourceType[];
@@ -19,7 +20,7 @@ const TYPES: readonly string[] = ['topic', 'broker', 'group'] satisfies ConfigRe
 const MAX_CONNECT_WAIT_MS = 1000;
 
 export const configRoutes: readonly Route[] = [
-  { method: 'GET', path: '/api/configs/:type/:name', handle: describeConfigs },
+  { method: 'GET', path: '/api/configs/:type/:name', needs: READS_CONFIGS, handle: describeConfigs },
   {
     method: 'PATCH',
     path: '/api/configs/:type/:name',

@@ -56,6 +56,7 @@ import type {
   RateLimit,
   ScheduleRequest,
 } from '../api-types.ts';
+import { READS_TOPIC } from '../missing-permission.ts';
 import { rejectedOnError } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import { TopicDecoder } from '../schemas/topic-decoder.ts';
@@ -85,7 +86,7 @@ export const jobRoutes: readonly Route[] = [
     plan: (request) => planOfGroup(request, (cluster, group) => planRateLimit(cluster, group, limitOf(request.body))),
     handle: limit,
   },
-  { method: 'GET', path: '/api/queues/:id/jobs', handle: listJobs },
+  { method: 'GET', path: '/api/queues/:id/jobs', needs: READS_TOPIC, handle: listJobs },
   { method: 'POST', path: '/api/queues/:id/jobs', plan: 'only adds', handle: addJob },
   {
     method: 'DELETE',
@@ -93,9 +94,9 @@ export const jobRoutes: readonly Route[] = [
     plan: (request) => planCancel(queueOf(request), [request.params['job']!]).then(rejectedOnError),
     handle: cancelJob,
   },
-  { method: 'GET', path: '/api/queues/:id/counts', handle: countJobs },
+  { method: 'GET', path: '/api/queues/:id/counts', needs: READS_TOPIC, handle: countJobs },
   // The job id is a query parameter, because browsers would normalize an id such as `..` in the path.
-  { method: 'GET', path: '/api/queues/:id/job', handle: readJob },
+  { method: 'GET', path: '/api/queues/:id/job', needs: READS_TOPIC, handle: readJob },
   {
     method: 'POST',
     path: '/api/queues/:id/retry',
@@ -108,7 +109,7 @@ export const jobRoutes: readonly Route[] = [
     plan: (request) => planOfJobs(request, planCancel),
     handle: (request) => changeJobs(request, cancelJobs),
   },
-  { method: 'GET', path: '/api/queues/:id/schedules', handle: listSchedules },
+  { method: 'GET', path: '/api/queues/:id/schedules', needs: READS_TOPIC, handle: listSchedules },
   { method: 'POST', path: '/api/queues/:id/schedules', plan: planOfSchedule, handle: schedule },
   {
     method: 'DELETE',

@@ -15,6 +15,7 @@ import { planRedrive, previewedEnds } from '../../../inspect/plans/redrive.ts';
 import { readGroup } from '../../../inspect/views/group.ts';
 import { queueSummary, queueWorkers } from '../../../inspect/views/queue.ts';
 import type { DeadLetters, QueueDetails, QueueList, RedriveRequest, RedriveResponse } from '../api-types.ts';
+import { READS_TOPIC } from '../missing-permission.ts';
 import { previewIn, rejectedOnError } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 import type { BufferedRecord } from '../schemas/packed-records.ts';
@@ -23,7 +24,12 @@ import { type Decoded, TopicDecoder } from '../schemas/topic-decoder.ts';
 export const queueRoutes: readonly Route[] = [
   { method: 'GET', path: '/api/queues', handle: listQueues },
   { method: 'GET', path: '/api/queues/:id', handle: readQueue },
-  { method: 'GET', path: '/api/queues/:id/dead-letters', handle: readDeadLetters },
+  {
+    method: 'GET',
+    path: '/api/queues/:id/dead-letters',
+    needs: { ...READS_TOPIC, group: 'Describe and DescribeConfigs' },
+    handle: readDeadLetters,
+  },
   {
     method: 'POST',
     path: '/api/queues/:id/redrive',

@@ -26,6 +26,7 @@ import { denialProblem } from '../../../inspect/plans/unmatched-acls.ts';
 import { planPassword, planUserDeletion, type UserDeletionPlan } from '../../../inspect/plans/users.ts';
 import { DEFAULT_ENTITY, readQuotas } from '../../../inspect/views/quotas.ts';
 import type { Acl, ChangePermissionsRequest, CreateAclRequest, Done, Quota, QuotaEntity, User } from '../api-types.ts';
+import { READS_CONFIGS } from '../missing-permission.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
 export const securityRoutes: readonly Route[] = [
@@ -56,7 +57,7 @@ export const securityRoutes: readonly Route[] = [
     plan: ({ cluster, body }) => planAclChange(cluster, { deleted: [aclIn(body)] }),
     handle: deleteAcl,
   },
-  { method: 'GET', path: '/api/quotas', handle: listQuotas },
+  { method: 'GET', path: '/api/quotas', needs: READS_CONFIGS, handle: listQuotas },
   {
     method: 'POST',
     path: '/api/quotas',

@@ -19,6 +19,7 @@ import type {
   TransactionDetails,
   TransactionSummary,
 } from '../api-types.ts';
+import { READS_TOPIC } from '../missing-permission.ts';
 import { previewIn } from '../plan-routes.ts';
 import type { ApiRequest, Route } from '../route.ts';
 
@@ -31,7 +32,7 @@ export const transactionRoutes: readonly Route[] = [
     plan: planAbort,
     handle: abortTransaction,
   },
-  { method: 'GET', path: '/api/hanging-transactions', handle: findHanging },
+  { method: 'GET', path: '/api/hanging-transactions', needs: READS_TOPIC, handle: findHanging },
   {
     method: 'POST',
     path: '/api/hanging-transactions/abort',

@@ -33,10 +33,15 @@ export function useLacksClusterPermission(): boolean {
   return useContext(Current)?.mayDescribeCluster === false;
 }
 
+/** The kinds of which the user may not see all. Empty while that loads, so that no caveat flashes. */
+export function useLimitedKinds(...kinds: readonly ResourceKind[]): ResourceKind[] {
+  const visibility = useContext(Current);
+  return kinds.filter((kind) => visibility?.seesAll.includes(kind) === false);
+}
+
 /** Says what a page covers, unless that is known to be everything. */
 export function Coverage({ of }: { of: readonly ResourceKind[] }) {
-  const visibility = useContext(Current);
-  const limited = of.filter((kind) => visibility?.seesAll.includes(kind) === false);
+  const limited = useLimitedKinds(...of);
   if (limited.length === 0) return null;
   return <p class="quiet">Lists and totals cover only the {limited.join(' and ')} that you have permission to see.</p>;
 }
