@@ -40,7 +40,6 @@ const commitAndAbort: Scenario = async (_, { kafka, unique, writeTopic }) => {
 };
 
 const offsetsInTransaction: Scenario = async (_, { bootstrap, kafka, unique, writeTopic }) => {
-  // Apache Kafka commits the offsets after it has responded. kafkajs does not wait for them, sluice/kafkajs does.
   const reader = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING });
   const topic = unique('offsets');
   await writeTopic(topic, [['a', 'b', 'c']]);
@@ -57,8 +56,8 @@ const offsetsInTransaction: Scenario = async (_, { bootstrap, kafka, unique, wri
     await transaction.sendOffsets({ consumerGroupId: topic, topics });
     await (isCommitted ? transaction.commit() : transaction.abort());
     let found = await committedOffset(reader, topic, topic);
-    // Until the first offset is committed, Apache Kafka does not know the group, and does not report that an offset is pending.
-    for (let attempt = 0; found === '-1' && attempt < 100; attempt++) {
+    // Both brokers commit the offsets after they have responded, and `fetchOffsets` does not wait for pending ones.
+    for (let attempt = 0; isCommitted && found !== offset && attempt < 100; attempt++) {
       await sleep(20);
       found = await committedOffset(reader, topic, topic);
     }
