@@ -43,3 +43,9 @@
 {{- if and $installed (ne $installed (include "sluice.fixedValues" .)) }}
 {{- fail (printf "The cluster was installed with %s, which cannot change. Give the same values as before." $installed) }}
 {{- end }}
+{{- /* A running cluster may have clients in other namespaces, which a new policy would cut off. */}}
+{{- if and (include "sluice.hasNetworkPolicy" .) (not .Values.networkPolicy) (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
+{{- if not (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace $name) }}
+{{- fail (printf "This release has no authentication, so the chart adds a NetworkPolicy that admits clients only from the namespace %s. List the namespaces of other clients with --set 'networkPolicy.allowedNamespaces={a,b}', or confirm that there are none with --set networkPolicy.enabled=true. If you have a policy of your own, use --set networkPolicy.enabled=false." .Release.Namespace) }}
+{{- end }}
+{{- end }}

@@ -1,12 +1,6 @@
 {{- if include "sluice.hasNetworkPolicy" . }}
 {{- $name := include "sluice.name" . }}
 {{- $policy := .Values.networkPolicy | default dict }}
-{{- /* A running cluster may have clients in other namespaces, which a new policy would cut off. */}}
-{{- if and (not $policy) (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
-{{- if not (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace $name) }}
-{{- fail (printf "This release has no authentication, so the chart adds a NetworkPolicy that admits clients only from the namespace %s. List the namespaces of other clients with --set 'networkPolicy.allowedNamespaces={a,b}', or confirm that there are none with --set networkPolicy.enabled=true. If you have a policy of your own, use --set networkPolicy.enabled=false." .Release.Namespace) }}
-{{- end }}
-{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
