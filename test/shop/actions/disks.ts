@@ -275,6 +275,8 @@ function noteSegments(site: Site, ids: readonly number[], names = /^(?!__cluster
   const tornBytes = 30;
   return () => {
     for (const file of files()) truncateSync(file, Math.min(sizeOf(file), (sizes.get(file) ?? 0) + tornBytes));
+    // The journal would restore these writes.
+    for (const file of filesOf(site, ids, /^sluice-journal-[ab]$/)) rmSync(file);
   };
 }
 
