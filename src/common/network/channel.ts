@@ -239,8 +239,8 @@ class BrokerChannel implements Channel {
     this.#reader = new FrameReader(limits, this.#received, { take });
     this.#settleConnect = settle;
     this.#armConnectTimer('tcp');
-    const { host, port, tls, verifiesPeer, signal } = options;
-    this.#socket = (deps.transport ?? nodeTransport).connect({ host, port, tls, verifiesPeer }, this.#listener(deps));
+    const { signal } = options;
+    this.#socket = (deps.transport ?? nodeTransport).connect(options, this.#listener(deps));
     signal?.addEventListener('abort', this.stopConnecting);
     if (signal?.aborted === true) this.stopConnecting();
   }
