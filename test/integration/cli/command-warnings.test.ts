@@ -78,7 +78,8 @@ it('a config reset and a cleanup.policy change ask for confirmation if they woul
   assert.match(blind.stderr, /default retention, which you lack permission to read, will be deleted.*cancelled/s);
   await said('topic create table --config cleanup.policy=compact');
   assert.match(await asked('topic alter table --config cleanup.policy=delete'), /older than 7 days/);
-  assert.equal(await said('topic alter table --config retention.ms=1h', DECLINE), '');
+  const ignored = await said('topic alter table --config retention.ms=1h', DECLINE);
+  assert.match(ignored, /^warning: Topic table ignores retention\.ms, .*\n$/);
 });
 
 it("shortening the brokers' default retention lists the topics that do not override it", async () => {
