@@ -86,8 +86,8 @@ describe('a first look at the console', { skip: skipReason }, () => {
     await page.page.getByRole('link', { name: 'in the manual' }).click();
     const heading = page.page.getByRole('heading', { name: 'Stuck consumer groups and poison messages' });
     await eventually(async () => assert.ok(Math.abs((await heading.boundingBox()).y) < 100));
-    await page.page.getByRole('link', { name: 'replay it' }).click();
-    await page.page.getByRole('heading', { name: 'Replay a dead letter' }).waitFor();
+    await page.page.getByRole('link', { name: 'dead-letter topic', exact: true }).first().click();
+    await page.page.getByRole('heading', { name: 'Dead letters', exact: true }).waitFor();
     await page.page.goto(`${served.url}/manual/security-operations?section=if-you-are-locked-out`);
     const section = page.page.getByRole('heading', { name: 'If you are locked out' });
     await eventually(async () => assert.ok(Math.abs((await section.boundingBox()).y) < 100));
