@@ -213,7 +213,8 @@ for (const onBoot3 of [true, false]) {
       (await runProgram('mvn', ['-B', 'test', '-Dsurefire.runOrder=alphabetical'], options)).stdout,
     );
     assert.match(output, onBoot3 ? /Spring Boot ::\s+\(v3\./ : /Spring Boot ::\s+\(v4\./);
-    assert.match(output, /Tests run: 6, Failures: 0, Errors: 0, Skipped: 0/);
+    // The whole output would be cut off before the failure.
+    assert.match(output.slice(output.lastIndexOf('Results:')), /Tests run: 6, Failures: 0, Errors: 0, Skipped: 0/);
   });
 }
 
