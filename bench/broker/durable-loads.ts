@@ -123,8 +123,11 @@ const PRODUCERS = {
 };
 
 function bulk(name: string, producer: keyof typeof PRODUCERS, codec: string): Load {
-  const send = PRODUCERS[producer](codec);
   const title = `${producer} producer, 16 KB batches, ${codec === 'none' ? 'uncompressed' : codec}`;
+  return atFullSpeed(name, title, PRODUCERS[producer](codec));
+}
+
+function atFullSpeed(name: string, title: string, send: Work): Load {
   return inBothModes(name, title, 'record', WARM, async (nodes, topic, seconds) => {
     await prepareMemory(BULK_WINDOW_BYTES * seconds);
     return send(nodes, topic, seconds);
@@ -175,6 +178,7 @@ export const DURABLE_LOADS: readonly Load[] = [
   inBothModes('durable-1', 'one synchronous sender', 'record', NEW, librdkafka(1, 0, SYNCHRONOUS)),
   inBothModes('durable-8', 'eight synchronous senders', 'record', WARM, librdkafka(8, ANY_PARTITION, SYNCHRONOUS)),
   bulk('durable-bulk', 'librdkafka', 'none'),
+  atFullSpeed('durable-default', 'librdkafka producer, default settings', librdkafka(1, ANY_PARTITION, [])),
   bulk('durable-lz4', 'librdkafka', 'lz4'),
   bulk('durable-zstd', 'librdkafka', 'zstd'),
   withoutFsync(bulk('validated-snappy', 'librdkafka', 'snappy')),

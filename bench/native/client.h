@@ -11,6 +11,12 @@ static inline void set(rd_kafka_conf_t *conf, const char *name, const char *valu
   }
 }
 
+/* Applies PROPERTY=VALUE arguments, up to the NULL that ends argv. */
+static inline void set_all(rd_kafka_conf_t *conf, char **properties) {
+  char name[128], value[128];
+  for (; *properties != NULL && sscanf(*properties, "%127[^=]=%127s", name, value) == 2; properties++) set(conf, name, value);
+}
+
 static inline void exit_on_error(rd_kafka_resp_err_t error) {
   if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
   fprintf(stderr, "a record was not stored: %s\n", rd_kafka_err2str(error));

@@ -34,11 +34,11 @@ static void read_lines(const char *path) {
 
 /* The first record opens the connection and gets the producer ID. */
 static void connect_sender(struct sender *sender, const char *bootstrap, const char *topic, char **properties) {
-  char error[256], name[128], value[128];
+  char error[256];
   rd_kafka_conf_t *conf = rd_kafka_conf_new();
   set(conf, "bootstrap.servers", bootstrap);
   set(conf, "acks", "all");
-  for (; *properties != NULL && sscanf(*properties, "%127[^=]=%127s", name, value) == 2; properties++) set(conf, name, value);
+  set_all(conf, properties);
   rd_kafka_conf_set_dr_msg_cb(conf, exit_unless_delivered);
   sender->producer = rd_kafka_new(RD_KAFKA_PRODUCER, conf, error, sizeof error);
   if (sender->producer == NULL) {

@@ -1,13 +1,12 @@
 /*
- * Produces records to one partition with librdkafka as fast as possible, with a maximum number of records per request.
+ * Produces records to one partition with librdkafka as fast as possible.
  *
- * usage: produce BOOTSTRAP TOPIC COUNT BYTES BATCH ACKS
- * prints: records bytes seconds (from the first record to the last acknowledgement)
+ * usage: produce BOOTSTRAP TOPIC COUNT BYTES [PROPERTY=VALUE]...
+ * prints: records seconds (from the first record to the last acknowledgement)
  */
 #include "wire.h"
 #include "client.h"
 
-#define MAX_QUEUED "200000"
 #define TIMEOUT_MS 120000
 
 static long acknowledged, failed;
@@ -20,8 +19,8 @@ static void delivered(rd_kafka_t *producer, const rd_kafka_message_t *message, v
 }
 
 int main(int argc, char **argv) {
-  if (argc != 7) {
-    fprintf(stderr, "usage: produce BOOTSTRAP TOPIC COUNT BYTES BATCH ACKS\n");
+  if (argc < 5) {
+    fprintf(stderr, "usage: produce BOOTSTRAP TOPIC COUNT BYTES [PROPERTY=VALUE]...\n");
     return 2;
   }
   long count = atol(argv[3]);
@@ -30,11 +29,7 @@ int main(int argc, char **argv) {
   for (size_t i = 0; i < bytes; i++) value[i] = 'a' + i % 26;
   rd_kafka_conf_t *conf = rd_kafka_conf_new();
   set(conf, "bootstrap.servers", argv[1]);
-  set(conf, "batch.num.messages", argv[5]);
-  set(conf, "acks", argv[6]);
-  set(conf, "linger.ms", atoi(argv[5]) > 1 ? "5" : "0");
-  set(conf, "queue.buffering.max.messages", MAX_QUEUED);
-  set(conf, "socket.nagle.disable", "true");
+  set_all(conf, argv + 5);
   rd_kafka_conf_set_dr_msg_cb(conf, delivered);
   rd_kafka_t *producer = rd_kafka_new(RD_KAFKA_PRODUCER, conf, error, sizeof error);
   if (producer == NULL) {
@@ -56,7 +51,7 @@ int main(int argc, char **argv) {
     fprintf(stderr, "%ld of %ld records acknowledged, %ld failed\n", acknowledged, count, failed);
     return 1;
   }
-  printf("%ld %ld %.6f\n", count, count * (long)bytes, seconds);
+  printf("%ld %.6f\n", count, seconds);
   fflush(stdout);
   _Exit(0);
 }

@@ -1,30 +1,29 @@
 /**
  * Repeats the producer and consumer tests of the Kafka paper (2011) with RabbitMQ and ActiveMQ: messages of 200 bytes, one
- * producer with 1 or 50 messages per request, one consumer, and one persistent partition or queue without replicas. Each
- * round starts new processes. README.md describes the configuration of each system.
+ * producer, one consumer, and one persistent partition or queue without replicas. Each round starts new processes. Brokers
+ * and clients have their default settings, and README.md says which of them fsync.
  *
  * usage: npm run bench -- brokers [--systems sluice,kafka,rabbitmq,activemq] [--rounds 3] [--messages N] [--queue-messages N]
  *                                   [--smoke] [--out DIRECTORY]
  *
- * Systems that are not installed are skipped. The queues run unbatched, so their result is compared with both batch
- * sizes, as in the paper.
+ * Systems that are not installed are skipped. The queues have no batches, so their one result for a producer is compared with
+ * each batch size, as in the paper.
  */
 import { parseArgs } from 'node:util';
 import { startApacheKafka } from '../../test/harness/kafka/apache-kafka.ts';
 import { KAFKA_VERSION, kafkaClassPath } from '../../test/harness/kafka/kafka-jars.ts';
+import { startSluice } from '../../test/harness/sluice/sluice-process.ts';
 import type { RunningBroker } from '../../test/harness/system/running-broker.ts';
 import { findConsumer } from '../harness/generators.ts';
 import { compileProgram, runForNumbers } from '../harness/native-program.ts';
 import { createTopic } from '../harness/new-topic.ts';
 import { cpuSeconds } from '../harness/process-usage.ts';
 import { formatNumber, median, table, writeResults } from '../harness/results.ts';
-import { startWithoutFsync } from '../harness/start-sluice.ts';
 import { activeMq, type QueueSystem, rabbitMq } from './queue-brokers.ts';
 import { queueClassPath, runQueueClient } from './queue-client.ts';
 
 const LOGS = ['sluice', 'kafka'] as const;
 const QUEUES = { rabbitmq: rabbitMq, activemq: activeMq } as const;
-const GOALS = { rabbitmq: 10, activemq: 20 } as const;
 const SYSTEMS = [...LOGS, 'rabbitmq', 'activemq'] as const;
 const LABELS: Readonly<Record<System, string>> = {
   sluice: 'Sluice',
@@ -32,12 +31,15 @@ const LABELS: Readonly<Record<System, string>> = {
   rabbitmq: rabbitMq.label,
   activemq: activeMq.label,
 };
-const MEASURES = ['produce, one per request', 'produce, 50 per request', 'consume'] as const;
+/** Each producer's librdkafka properties, and its share of the messages, which is smaller if it is slow. */
+const PRODUCERS = [
+  { measure: 'produce, one per request', properties: ['batch.num.messages=1'], share: 0.1 },
+  { measure: 'produce, 50 per request', properties: ['batch.num.messages=50'], share: 1 },
+  { measure: 'produce, default batches', properties: [], share: 1 },
+] as const;
+const MEASURES = [...PRODUCERS.map(({ measure }) => measure), 'consume'] as const;
 const MESSAGE_BYTES = 200;
-const LARGE_BATCH = 50;
 const WARM_UP_SHARE = 0.2;
-/** Share of the messages that is sent one per request, which is slower. */
-const UNBATCHED_SHARE = 0.1;
 
 type System = (typeof SYSTEMS)[number];
 type Queue = keyof typeof QUEUES;
@@ -73,7 +75,7 @@ async function measureWork({ system, measure, pid, messages, run }: Work): Promi
 }
 
 async function startLog(system: (typeof LOGS)[number]): Promise<RunningBroker> {
-  if (system === 'sluice') return startWithoutFsync();
+  if (system === 'sluice') return startSluice({});
   const classPath = await kafkaClassPath();
   if (classPath.value === undefined) throw new Error(`Apache Kafka is not available: ${classPath.reason}`);
   return startApacheKafka({ classPath: classPath.value, flags: 'benchmark' });
@@ -86,30 +88,23 @@ async function measureLog(system: (typeof LOGS)[number], size: Size): Promise<Sa
   const pid = broker.child.pid!;
   const { bootstrap, port } = broker;
   const samples: Sample[] = [];
-  const produce = async (topic: string, messages: number, batch: number): Promise<number> => {
-    const [count, , seconds] = (await runForNumbers(producer, [
-      bootstrap,
-      topic,
-      messages,
-      MESSAGE_BYTES,
-      batch,
-      1,
-    ])) as [...[number, number, number]];
+  const produce = async (topic: string, messages: number, properties: readonly string[]): Promise<number> => {
+    const parameters = [bootstrap, topic, messages, MESSAGE_BYTES, ...properties];
+    const [count, seconds] = (await runForNumbers(producer, parameters)) as [number, number];
     return count / seconds;
   };
   try {
-    for (const batch of [1, LARGE_BATCH]) {
-      const topic = `paper-${batch}`;
-      const count = Math.ceil(size.messages * (batch === 1 ? UNBATCHED_SHARE : 1));
-      const measure = batch === 1 ? MEASURES[0] : MEASURES[1];
+    for (const [index, { measure, properties, share }] of PRODUCERS.entries()) {
+      const topic = `paper-${index}`;
+      const count = Math.ceil(size.messages * share);
       await createTopic(port, { name: topic, partitions: 1 });
       await createTopic(port, { name: `${topic}-warm`, partitions: 1 });
-      await produce(`${topic}-warm`, Math.ceil(count * WARM_UP_SHARE), batch);
+      await produce(`${topic}-warm`, Math.ceil(count * WARM_UP_SHARE), properties);
       samples.push(
-        await measureWork({ system, measure, pid, messages: count, run: () => produce(topic, count, batch) }),
+        await measureWork({ system, measure, pid, messages: count, run: () => produce(topic, count, properties) }),
       );
     }
-    const load = { bootstrap, topic: `paper-${LARGE_BATCH}`, partitions: 1, records: size.messages };
+    const load = { bootstrap, topic: `paper-${PRODUCERS.length - 1}`, partitions: 1, records: size.messages };
     await consumer({ ...load, records: Math.ceil(size.messages * WARM_UP_SHARE) });
     const run = async (): Promise<number> => (await consumer(load)).recordsPerSecond;
     samples.push(await measureWork({ system, measure: 'consume', pid, messages: size.messages, run }));
@@ -143,9 +138,9 @@ const rateOf = (samples: readonly Sample[], system: System, measure: Sample['mea
   median(samples.filter((each) => each.system === system && each.measure === measure).map((each) => Number(each[of])));
 
 function render(samples: readonly Sample[], systems: readonly System[]): string {
-  // A queue has only one result for both batch sizes.
+  // A queue has only one result for all batch sizes.
   const shownAs = (system: System, measure: Sample['measure']) =>
-    isQueue(system) && measure === MEASURES[1] ? MEASURES[0] : measure;
+    isQueue(system) && measure !== 'consume' ? PRODUCERS[0].measure : measure;
   const rate = (system: System, measure: Sample['measure']) =>
     rateOf(samples, system, shownAs(system, measure), 'messagesPerSecond');
   const peers = systems.filter((system) => system !== 'sluice');
@@ -161,7 +156,7 @@ function render(samples: readonly Sample[], systems: readonly System[]): string 
     ),
   ]);
   const names = systems.map((system) => LABELS[system]);
-  const compared = peers.map((peer) => `Sluice / ${LABELS[peer]}${isQueue(peer) ? ` (goal ${GOALS[peer]}×)` : ''}`);
+  const compared = peers.map((peer) => `Sluice / ${LABELS[peer]}`);
   return [
     table(['messages/s, 200 B', ...names, ...compared], rates),
     table(['CPU of the broker per message, µs', ...names], costs),
@@ -193,8 +188,8 @@ async function main(): Promise<void> {
   });
   const systems = installedSystems(values.systems.split(','));
   const rounds = Number(values.rounds ?? (values.smoke ? 1 : 3));
-  const messages = Number(values.messages ?? (values.smoke ? 20_000 : 3_000_000));
-  const queueMessages = Number(values['queue-messages'] ?? (values.smoke ? 5000 : 400_000));
+  const messages = Number(values.messages ?? (values.smoke ? 20_000 : 2_000_000));
+  const queueMessages = Number(values['queue-messages'] ?? (values.smoke ? 2000 : 50_000));
   const samples: Sample[] = [];
   for (let round = 0; round < rounds; round++) {
     // The machine is cooler for the system that runs first, so the order alternates.

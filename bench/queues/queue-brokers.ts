@@ -1,6 +1,6 @@
 /**
  * Starts RabbitMQ, ActiveMQ and Redis from their Debian packages, on free loopback ports and with all files in a temporary
- * directory. README.md explains the settings, which follow the documentation of each system.
+ * directory. RabbitMQ and ActiveMQ otherwise have their default settings.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createWriteStream, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -67,7 +67,7 @@ async function startRedis(): Promise<QueueBroker> {
 async function startRabbitMq(): Promise<QueueBroker> {
   const [port, distributionPort, nameServerPort] = (await unusedPorts(3)) as [number, number, number];
   const home = makeTemporaryDirectory('sluice-bench-rabbitmq');
-  writeFileSync(join(home, 'rabbitmq.conf'), rabbitMqSettings(port));
+  writeFileSync(join(home, 'rabbitmq.conf'), `listeners.tcp.1 = 127.0.0.1:${port}\n`);
   writeFileSync(join(home, 'enabled_plugins'), '[].\n');
   const environment = {
     ...process.env,
@@ -103,20 +103,6 @@ async function startRabbitMq(): Promise<QueueBroker> {
   }
 }
 
-function rabbitMqSettings(port: number): string {
-  return [
-    `listeners.tcp.1 = 127.0.0.1:${port}`,
-    'tcp_listen_options.backlog = 128',
-    'tcp_listen_options.nodelay = true',
-    'tcp_listen_options.sndbuf = 196608',
-    'tcp_listen_options.recbuf = 196608',
-    'vm_memory_high_watermark.relative = 0.4',
-    'disk_free_limit.absolute = 2GB',
-    'log.console.level = warning',
-    '',
-  ].join('\n');
-}
-
 async function startActiveMq(): Promise<QueueBroker> {
   const [port] = (await unusedPorts(1)) as [number];
   const home = makeTemporaryDirectory('sluice-bench-activemq');
@@ -129,8 +115,7 @@ async function startActiveMq(): Promise<QueueBroker> {
     `-Dactivemq.home=${ACTIVEMQ_HOME}`,
     ...directories,
   ];
-  const tasks = '-Dorg.apache.activemq.UseDedicatedTaskRunner=false';
-  const parameters = [...flags, tasks, '-jar', ACTIVEMQ_LAUNCHER, 'start', `xbean:file:${settings}`];
+  const parameters = [...flags, '-jar', ACTIVEMQ_LAUNCHER, 'start', `xbean:file:${settings}`];
   const started = launch('java', parameters, { home, port, environment: process.env });
   await started.serving;
   return { pid: started.child.pid!, port, remove: () => remove([started.child], home) };
@@ -145,15 +130,8 @@ function activeMqSettings(home: string, port: number): string {
   xsi:schemaLocation="${schemas.join(' ')}">
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="bench" useJmx="false" dataDirectory="${home}/data">
     <persistenceAdapter>
-      <kahaDB directory="${home}/data/kahadb" journalDiskSyncStrategy="periodic"/>
+      <kahaDB directory="${home}/data/kahadb"/>
     </persistenceAdapter>
-    <systemUsage>
-      <systemUsage>
-        <memoryUsage><memoryUsage percentOfJvmHeap="70"/></memoryUsage>
-        <storeUsage><storeUsage limit="20 gb"/></storeUsage>
-        <tempUsage><tempUsage limit="5 gb"/></tempUsage>
-      </systemUsage>
-    </systemUsage>
     <transportConnectors>
       <transportConnector name="openwire" uri="tcp://127.0.0.1:${port}"/>
     </transportConnectors>

@@ -3,12 +3,10 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
-import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import javax.jms.BytesMessage;
-import javax.jms.DeliveryMode;
 import javax.jms.MessageConsumer;
 import javax.jms.MessageProducer;
 import javax.jms.Queue;
@@ -17,9 +15,9 @@ import org.apache.activemq.ActiveMQConnection;
 import org.apache.activemq.ActiveMQConnectionFactory;
 
 /**
- * Runs one producer or one consumer of a durable queue, with the Java client of the queue. Messages are persistent and
- * sent one by one, without waiting for a response to each. The measurement of a producer ends when the broker has
- * confirmed all messages. Consumers acknowledge automatically.
+ * Runs one producer or one consumer of a durable queue, with the Java client of the queue and its default settings.
+ * Messages are persistent and sent one by one. ActiveMQ's client waits for each response, and RabbitMQ's for none. The
+ * measurement of a producer ends when the broker has all messages. Consumers acknowledge automatically.
  *
  * <p>usage: Queues rabbitmq|activemq produce|consume PORT QUEUE WARM COUNT BYTES
  *
@@ -27,7 +25,6 @@ import org.apache.activemq.ActiveMQConnectionFactory;
  */
 public final class Queues {
   private static final long TIMEOUT_SECONDS = 280;
-  private static final String PREFETCH = "1000";
 
   private final int port;
   private final String queue;
@@ -97,7 +94,7 @@ public final class Queues {
     factory.setPort(port);
     Connection connection = factory.newConnection();
     Channel channel = connection.createChannel();
-    channel.queueDeclare(queue, true, false, false, Map.of("x-queue-version", 2));
+    channel.queueDeclare(queue, true, false, false, null);
     return channel;
   }
 
@@ -126,8 +123,7 @@ public final class Queues {
   }
 
   private ActiveMQConnection openActiveConnection() throws Exception {
-    String options = "jms.useAsyncSend=true&jms.prefetchPolicy.queuePrefetch=" + PREFETCH;
-    String address = "tcp://127.0.0.1:" + port + "?" + options;
+    String address = "tcp://127.0.0.1:" + port;
     ActiveMQConnection connection = (ActiveMQConnection) new ActiveMQConnectionFactory(address).createConnection();
     connection.start();
     return connection;
@@ -138,7 +134,6 @@ public final class Queues {
     Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
     Queue destination = session.createQueue(queue);
     MessageProducer producer = session.createProducer(destination);
-    producer.setDeliveryMode(DeliveryMode.PERSISTENT);
     Step[] steps = new Step[2];
     for (int step = 0; step < 2; step++) {
       long messages = step == 0 ? warmUpMessages : count;
@@ -149,9 +144,6 @@ public final class Queues {
               message.writeBytes(body);
               producer.send(message);
             }
-            // The broker handles the requests of a connection in order, so it has stored all messages when it answers
-            // this one.
-            session.createTemporaryQueue().delete();
           };
     }
     steps[0].run();
