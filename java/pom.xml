@@ -5,7 +5,7 @@
   <!-- Nobody can own a domain under .local (RFC 6762), so nobody can publish this group to Maven Central. -->
   <groupId>local.sluice</groupId>
   <artifactId>sluice-parent</artifactId>
-  <version>0.10.0</version>
+  <version>0.11.0</version>
   <packaging>pom</packaging>
   <licenses>
     <license>

@@ -27,7 +27,7 @@
     <dependency>
       <groupId>local.sluice</groupId>
       <artifactId>sluice-junit</artifactId>
-      <version>0.10.0</version>
+      <version>0.11.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

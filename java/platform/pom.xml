@@ -4,7 +4,7 @@
   <parent>
     <groupId>local.sluice</groupId>
     <artifactId>sluice-parent</artifactId>
-    <version>0.10.0</version>
+    <version>0.11.0</version>
   </parent>
   <artifactId>sluice-platform</artifactId>
   <packaging>pom</packaging>

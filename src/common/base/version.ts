@@ -1,2 +1,2 @@
 /** The version of Sluice. scripts/generators/write-version.ts copies it from package.json. */
-export const SLUICE_VERSION: string = '0.10.0';
+export const SLUICE_VERSION: string = '0.11.0';
