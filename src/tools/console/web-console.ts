@@ -31,7 +31,7 @@ import { securityRoutes } from './api/views/security.ts';
 import { topicRoutes } from './api/views/topics.ts';
 import { transactionRoutes } from './api/views/transactions.ts';
 import { visibilityRoutes } from './api/views/visibility.ts';
-import type { History } from './history/history.ts';
+import type { HistoryReader } from './history/history.ts';
 import { historyRoutes } from './history/routes.ts';
 import { Pages } from './pages.ts';
 
@@ -43,7 +43,7 @@ export interface WebConsoleOptions extends LoginOptions {
   /** The directory with the manual, to which findings link. */
   readonly manualDirectory: string;
   /** Throughput and lag of the last 24 hours. */
-  readonly history?: Pick<History, 'read'> | undefined;
+  readonly history?: HistoryReader | undefined;
   /** Default: the registry of the cluster, if it has one. */
   readonly schemaSources?: SchemaSources | undefined;
   /** Routes that override the default routes with the same path. */

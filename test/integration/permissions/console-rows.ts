@@ -5,7 +5,7 @@
 import type { ConsoleClient } from '../../harness/console/console-client.ts';
 import { commitOffset, leaveTransactionHanging, withoutTopic, withSubject, withTopic } from './resources.ts';
 import { type Expectations, type Outcome, parseRoute, type Row } from './row.ts';
-import { PASSWORD, type SecuredBroker } from './secured-broker.ts';
+import { PASSWORD, type Permission, type SecuredBroker } from './secured-broker.ts';
 
 export interface ConsoleRow extends Row {
   readonly method: string;
@@ -56,18 +56,19 @@ export const CONSOLE_ROWS: readonly ConsoleRow[] = [
   row('GET /api/clients', { title: 'of one broker', isOnBroker: true, needs: ['describeConfigs cluster'] }),
   row('GET /api/reassignments', { needs: ['describe cluster'] }),
   row('POST /api/reassignments', ALTER_CLUSTER, { moves: [{ topic: 'orders', partition: 0, replicas: [1] }] }),
-  ...Object.entries({
-    '': 'describe cluster',
-    'topic=orders': 'describe topic orders',
-    'group=billing': 'describe group billing',
-  }).map(([query, permission]) =>
-    row(`GET /api/history?series=lag&${query}`, {
-      title: query,
-      isOnBroker: true,
-      needs: [permission],
-      reveals: /secret-history/,
-    }),
+  historyRow('series=records', ['describe cluster', 'describe topic secret-topic'], ['describe topic *']),
+  historyRow('series=bytesRead', ['describe cluster', 'describe topic secret-topic'], ['describe topic *']),
+  historyRow(
+    'series=lag',
+    ['describe cluster', 'describe topic orders', 'describe group secret-group'],
+    ['describe topic *', 'describe group *'],
   ),
+  historyRow('series=records&topic=orders', ['describe topic orders']),
+  historyRow('series=lag&topic=orders', ['describe topic orders', 'describe group secret-group'], ['describe group *']),
+  historyRow('series=lag&topic=plain', ['describe topic plain']),
+  historyRow('series=lag&group=billing', ['describe group billing', 'describe topic orders']),
+  historyRow('series=lagSeconds&group=billing', ['describe group billing', 'describe topic orders']),
+  historyRow('series=lag&group=emails', QUEUE_VIEWER),
 
   // Topics and records
   row('GET /api/topics', { filters: ['describe topic orders'], reveals: /orders/ }),
@@ -239,6 +240,10 @@ function row(
   const send = (broker: SecuredBroker) =>
     inSession(isOnBroker ? broker.brokerConsole : broker.console, (page) => sendAsPage(page, { method, url, body }));
   return { endpoint, method, url, body, deniedWith: '403', ...expectations, send };
+}
+
+function historyRow(query: string, needs: readonly Permission[], given: readonly Permission[] = []): ConsoleRow {
+  return row(`GET /api/history?${query}`, { title: query, isOnBroker: true, needs, given, reveals: /secret-history/ });
 }
 
 /** A new session has cached nothing that earlier permissions have revealed. */

@@ -4,6 +4,7 @@ import { rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type { Acl } from '../../../src/client/admin/acls.ts';
 import { allOrThrow } from '../../../src/client/admin/outcome.ts';
+import { Cluster } from '../../../src/client/cluster/cluster.ts';
 import { Client } from '../../../src/client/public/client.ts';
 import { listOffsets } from '../../../src/common/protocol/apis/list-offsets.ts';
 import { saslAuthenticate } from '../../../src/common/protocol/apis/sasl-authenticate.ts';
@@ -12,6 +13,8 @@ import { CLUSTER_NAME, ResourceType } from '../../../src/common/security/acl-typ
 import type { BrokerServices } from '../../../src/server/broker/services.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { clientRoutes } from '../../../src/tools/console/api/views/clients.ts';
+import type { HistoryReader } from '../../../src/tools/console/history/history.ts';
+import { sourcesOf } from '../../../src/tools/console/history/series-sources.ts';
 import { type ConsoleClient, openConsole } from '../../harness/console/console-client.ts';
 import { batchOf, produceTo } from '../../harness/protocol/partition-io.ts';
 import { basic, registryAt } from '../../harness/protocol/registry-requests.ts';
@@ -29,6 +32,7 @@ export const PASSWORD = 'password';
 /** No session, lock or transaction may expire during the tests, because that would look like the effect of a request. */
 export const LONG_MS = 900_000;
 const MAX_ATTEMPTS = 3;
+const SUPER_USER = { mechanism: 'PLAIN', username: 'admin', password: PASSWORD } as const;
 
 const CONFIG = {
   'listener.security.protocol.map': 'SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
@@ -72,8 +76,7 @@ export class SecuredBroker implements AsyncDisposable {
     this.controllerPort = controllerPort;
     this.node = node;
     this.services = services;
-    const sasl = { mechanism: 'PLAIN', username: 'admin', password: PASSWORD } as const;
-    this.client = new Client({ brokers: `127.0.0.1:${node.port}`, sasl });
+    this.client = new Client({ brokers: `127.0.0.1:${node.port}`, sasl: SUPER_USER });
   }
 
   /** Starts twice, so that the topic `idle` has a record in a log that is not open. */
@@ -95,7 +98,13 @@ export class SecuredBroker implements AsyncDisposable {
     const node = await startTestBroker({ dataDirectory, config, schemaRegistry: true, onServices });
     const broker = new SecuredBroker(node, services, controllerPort);
     const cluster = { bootstrapServers: `127.0.0.1:${node.port}` };
-    const history = { read: async (subject: string) => ({ subject: `secret-history ${subject}` }) as never };
+    const history: HistoryReader = {
+      read: async (subject) => ({ subject: `secret-history ${subject}` }) as never,
+      sourcesOf: async (total) => {
+        await using sampler = new Cluster({ ...cluster, sasl: SUPER_USER });
+        return await sourcesOf(sampler, total);
+      },
+    };
     broker.admin = await authenticate(node.port, 'admin');
     broker.console = await openConsole(cluster);
     broker.brokerConsole = await openConsole(cluster, undefined, { history, routes: clientRoutes(() => []) });

@@ -18,6 +18,7 @@ import { History, type HistoryDependencies, type HistoryOptions } from './histor
 import { SAMPLING } from './leader-counts.ts';
 import type { Sampler } from './live-samples.ts';
 import { localBroker } from './local-broker.ts';
+import { sourcesOf } from './series-sources.ts';
 import { SharedSampler, type SharedSamplerOptions } from './shared-sampler.ts';
 
 export interface ClusterHistoryDependencies extends ClientDependencies, Omit<HistoryDependencies, 'fileSystem'> {
@@ -86,6 +87,7 @@ function sampling(cluster: Cluster, sampler: Sampler, own: ClusterSampler): Omit
   return {
     readSample: () => sampler.read(),
     createLiveSampler: () => own.fork(),
+    readSources: (total) => sourcesOf(cluster, total),
     onClose: () => cluster.close(0),
   };
 }

@@ -7,6 +7,7 @@ import { chartPoints } from './chart-points.ts';
 import { type Sample, type Series, subjectCount } from './frames.ts';
 import { DAY_MS, HistoryStore, type HistoryStoreDependencies, SAMPLE_INTERVAL_MS } from './history-store.ts';
 import { LiveSamples, type Sampler } from './live-samples.ts';
+import type { Total } from './series-sources.ts';
 
 export interface HistoryOptions {
   /** Only one process may use the directory at a time. */
@@ -15,6 +16,8 @@ export interface HistoryOptions {
   readonly readSample: () => Promise<Sample>;
   /** Without it, new charts have only the stored samples. */
   readonly createLiveSampler?: () => Sampler;
+  /** Lists what the sampler adds up in a total. Without it, totals are not considered to hide anything. */
+  readonly readSources?: (total: Total) => Promise<readonly string[]>;
   readonly onClose?: () => Promise<void>;
 }
 
@@ -22,6 +25,8 @@ export interface HistoryDependencies extends HistoryStoreDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
 }
+
+export type HistoryReader = Pick<History, 'read' | 'sourcesOf'>;
 
 export interface HistoryRange {
   readonly from?: Timestamp | undefined;
@@ -101,6 +106,10 @@ export class History {
     const points = live?.mergeWith(stored, name, series) ?? stored;
     live?.watch();
     return { ...chartPoints(points, { from, to, maxGapMs: MAX_GAP_MS, combine }), isLive: live !== undefined };
+  }
+
+  async sourcesOf(total: Total): Promise<readonly string[]> {
+    return (await this.#options.readSources?.(total)) ?? [];
   }
 
   async close(): Promise<void> {

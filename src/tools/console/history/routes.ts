@@ -1,21 +1,26 @@
 /** `GET /api/history` */
 
 import type { Cluster } from '../../../client/cluster/cluster.ts';
-import { SluiceError } from '../../../common/base/errors.ts';
+import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import { describeLogDirs } from '../../../common/protocol/apis/describe-log-dirs.ts';
 import { ErrorCode } from '../../../common/protocol/error-codes.ts';
 import { RequestError } from '../../../server/http/request-error.ts';
 import { choiceParameter, numberParameter } from '../../../server/http/validation.ts';
 import type { ApiRequest, Route } from '../api/route.ts';
+import { readVisibility } from '../api/views/visibility.ts';
 import { CLUSTER, groupSeries, readSeries, SERIES, topicSeries } from './frames.ts';
-import type { History } from './history.ts';
+import type { HistoryReader } from './history.ts';
+import { sourcesOf, type Total } from './series-sources.ts';
 
-export function historyRoutes(history: Pick<History, 'read'>): readonly Route[] {
+export function historyRoutes(history: HistoryReader): readonly Route[] {
   const handle = async (request: ApiRequest): Promise<unknown> => {
     const { query } = request;
     const series = choiceParameter(query, 'series', [...SERIES, 'bytesRead']);
     const range = { from: numberParameter(query, 'from'), to: numberParameter(query, 'to') };
     const subject = await subjectOf(request);
+    const [topic, group] = [query.get('topic') || undefined, query.get('group') || undefined];
+    if (series === 'lag' || series === 'lagSeconds') await checkSeesAll(request, history, { of: 'lag', topic, group });
+    else if (subject === CLUSTER) await checkSeesAll(request, history, { of: 'throughput' });
     if (series === 'bytesRead') return history.read(readSeries(subject), 'bytes', range);
     return history.read(subject, series, range);
   };
@@ -41,7 +46,23 @@ async function subjectOf({ query, cluster, admin, signal }: ApiRequest): Promise
   return groupSeries(group);
 }
 
-/** The totals include topics that the user may not see, so they require the same permission as DescribeLogDirs. */
+/** A stored total cannot be split, so it is served only to a user who sees everything that the sampler adds up. */
+async function checkSeesAll(request: ApiRequest, history: HistoryReader, total: Total): Promise<void> {
+  // For most administrators, this saves listing the cluster twice, and works while a coordinator is down.
+  const { seesAll = [] } = (await readVisibility(request).catch(recoverWith(undefined))) ?? {};
+  if (seesAll.includes('topics') && seesAll.includes('groups')) return;
+  // The sampler's list comes first, so that a topic that is created in between does not seem hidden.
+  const sampled = new Set(await history.sourcesOf(total));
+  if (sampled.isSubsetOf(new Set(await sourcesOf(request.cluster, total)))) return;
+  const hidden = total.of === 'lag' && total.group === undefined ? 'topics or groups' : 'topics';
+  throw new RequestError(
+    403,
+    'HIDDEN_RESOURCES',
+    `This chart includes ${hidden} that you are not authorized to describe.`,
+  );
+}
+
+/** The cluster's totals require the same permission as DescribeLogDirs. */
 async function checkMayDescribe(cluster: Cluster, signal: AbortSignal): Promise<void> {
   const { errorCode, results } = await cluster.call('any', describeLogDirs, { topics: [] }, { signal });
   // Older brokers return no directories instead of an error.

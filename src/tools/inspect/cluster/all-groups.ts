@@ -2,7 +2,7 @@
 
 import { classicGroup, consumerGroup, type GroupMember, shareGroup } from '../../../client/admin/describe-groups.ts';
 import { streamsGroupMembers } from '../../../client/admin/describe-streams-groups.ts';
-import type { ListedGroup } from '../../../client/admin/groups.ts';
+import { type ListedGroup, withCoordinator } from '../../../client/admin/groups.ts';
 import { brokerError } from '../../../client/base/errors.ts';
 import type { BrokerConnection } from '../../../client/cluster/broker-connection.ts';
 import type { Cluster } from '../../../client/cluster/cluster.ts';
@@ -170,6 +170,19 @@ export async function timedOffsets(
   const offsets: Offsets = new Map();
   await readOffsets(await cluster.connection(coordinator), [id], offsets);
   return offsets.get(id)?.offsets ?? [];
+}
+
+/** The offsets of one group of any type. */
+export function offsetsOfGroup(cluster: Cluster, id: string): Promise<TimedOffset[]> {
+  return withCoordinator(cluster, id, {}, async (connection) => {
+    const [committed, shared]: [Offsets, Offsets] = [new Map(), new Map()];
+    await readOffsets(connection, [id], committed);
+    if (connection.versions.serves(describeShareGroupOffsets)) await readShareOffsets(connection, [id], shared);
+    const found = [...committed.values(), ...shared.values()];
+    if (found.some(({ lacksOffsets }) => lacksOffsets))
+      throw brokerError(ErrorCode.COORDINATOR_NOT_AVAILABLE, `group ${id}`);
+    return found.flatMap(({ offsets }) => offsets);
+  });
 }
 
 async function readOffsets(connection: BrokerConnection, ids: readonly string[], offsets: Offsets): Promise<void> {

@@ -15,7 +15,7 @@ import type { BrokerStatus } from '../../../../server/node/http/broker-status.ts
 import type { NodeConsole } from '../../../../server/node/http/node-http.ts';
 import { disk } from '../../../../server/system/files/disk.ts';
 import type { KnownTopics } from '../../../console/history/cluster-sampler.ts';
-import type { History } from '../../../console/history/history.ts';
+import type { History, HistoryReader } from '../../../console/history/history.ts';
 import type { WebConsole } from '../../../console/web-console.ts';
 
 /** The history loads this long after the broker is ready, so that waiting clients are served first. */
@@ -85,7 +85,10 @@ export class BrokerConsole implements NodeConsole {
     ]);
     const routes = clientRoutes(() => status.services?.clientMetrics.clients() ?? []);
     // A page can request the console during broker startup, before the history exists.
-    const history: Pick<History, 'read'> = { read: async (...query) => (await this.#requireHistory()).read(...query) };
+    const history: HistoryReader = {
+      read: async (...query) => (await this.#requireHistory()).read(...query),
+      sourcesOf: async (total) => (await this.#requireHistory()).sourcesOf(total),
+    };
     void this.#openHistory();
     const onFailedLogin = ({ method, user, sender, reason }: FailedLogin): void => {
       const actor = { user: user ?? null, host: sender.address ?? sender.peer, listener: 'console' };

@@ -20,7 +20,7 @@ const KINDS = Object.keys(RESOURCE_TYPES) as ResourceKind[];
 const ANY_USER = 'User:*';
 const IMPLY_DESCRIBE: readonly Acl['operation'][] = ['all', 'describe', 'read', 'write', 'delete', 'alter'];
 
-async function readVisibility({ cluster, admin }: ApiRequest): Promise<Visibility> {
+export async function readVisibility({ cluster, admin }: ApiRequest): Promise<Visibility> {
   // Check first, because a denied request would appear as "Access denied" in the broker's log.
   const mayDescribeCluster = (await allowedClusterOperations(cluster)).includes('describe');
   if (!mayDescribeCluster) return { seesAll: [], mayDescribeCluster };
