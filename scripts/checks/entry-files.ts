@@ -113,7 +113,7 @@ export const ENTRY_FILES: Readonly<Record<string, string>> = {
   testing: `test-cluster control/call-server control/control-server control/controlled-cluster`,
   'tools/console': `broker-access web-console api/schemas/user-schemas api/schemas/worker-messages api/views/clients
     history/cluster-history history/cluster-sampler history/history`,
-  'tools/inspect': `job-search jobs redrive-groups checks/access-checks checks/check-cluster
+  'tools/inspect': `job-search jobs narrowest-remedy redrive-groups checks/access-checks checks/check-cluster
     checks/command-text checks/retention-checks checks/stuck-advice
     checks/clock-checks checks/dead-letter-checks checks/findings checks/group-checks checks/incidents checks/queue-checks checks/tier-checks
     cluster/* field-filter/field-filter lag/blocking-transactions lag/lag-times lag/stuck-groups

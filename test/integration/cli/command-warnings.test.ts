@@ -93,6 +93,14 @@ it("shortening the brokers' default retention lists the topics that do not overr
   assert.match(await asked('config alter broker --reset log.retention.ms'), /older than 7 days .*\(before: 30 days\)/);
 });
 
+it('a user who may only read is told to ask for Write on the topic, not for access to the cluster', async () => {
+  for (const line of ['produce orders', 'perf produce orders --records 1']) {
+    const { code, stderr } = await run(line, { input: 'lamp\n' }, 'reader');
+    assert.notEqual(code, 0);
+    assert.match(stderr, /^try: Ask an administrator for Write permission on the topic\.$/m);
+  }
+});
+
 it('overwriting a profile reports which credentials are dropped', async () => {
   const create = 'profile create rd --brokers localhost:1';
   await said(`${create} --user reader --password-file - --plaintext`, { input: 'secret' });

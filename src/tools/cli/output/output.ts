@@ -9,6 +9,7 @@ import { requireCompleteWrites } from '../../../common/base/node-internals/compl
 import { stringifyWithBigints } from '../../../common/base/text/json-number.ts';
 import { hideUrlCredentials } from '../../../common/base/text/url-credentials.ts';
 import { visibleLines, visibleText } from '../../../common/base/text/visible-text.ts';
+import { narrowestRemedy } from '../../inspect/narrowest-remedy.ts';
 import { ExitCode, exitCodeOf } from '../exit-codes.ts';
 import { colours } from './colours.ts';
 import { displayWidth } from './display-width.ts';
@@ -148,7 +149,7 @@ export function reportError(thrown: unknown): void {
   const error = thrown instanceof Error && 'suppressed' in thrown ? thrown.suppressed : thrown;
   // Hide credentials, because a URL passed in the wrong place is echoed like any other invalid argument.
   const message = hideUrlCredentials(messageOf(error));
-  const advice = permissionRemedy(error) ?? (error instanceof SluiceError ? error.remedy : undefined);
+  const advice = permissionRemedy(error) ?? narrowestRemedy(error);
   const remedy = advice ? hideUrlCredentials(advice) : undefined;
   if (errorsAsJson) {
     const [code, retriable] = error instanceof SluiceError ? [error.code, error.retriable] : ['UNEXPECTED', false];

@@ -2,6 +2,7 @@
 import type { ProducerRecord } from '../../../../client/producer/producer-record.ts';
 import { SluiceError } from '../../../../common/base/errors.ts';
 import { clipText } from '../../../../common/base/text/clip-text.ts';
+import { narrowestRemedy } from '../../../inspect/narrowest-remedy.ts';
 import type { CsvReadOptions } from '../../../inspect/record-text/csv-reader.ts';
 import { type InputBatch, readInput } from '../../../inspect/record-text/input-reader.ts';
 import type { InputRecord, InputTerms } from '../../../inspect/record-text/input-record.ts';
@@ -48,6 +49,5 @@ export function recordToSend(input: InputRecord, { topic, keepsPartitions }: Imp
 }
 
 export function remedyOf(error: unknown): string | undefined {
-  if (!(error instanceof SluiceError)) return undefined;
-  return error.code === 'BAD_ENCODING' ? TERMS.encoding : error.remedy;
+  return error instanceof SluiceError && error.code === 'BAD_ENCODING' ? TERMS.encoding : narrowestRemedy(error);
 }
