@@ -395,6 +395,8 @@ describe('sluice profile', () => {
     assert.equal(error.code, 'UNKNOWN_PROFILE');
     assert.match(error.remedy, /Choose from here/);
     assert.equal((await sluice.run(['profile', 'create', 'bad', '-b', '::'], { environment })).code, 2);
+    assert.deepEqual(await profile('create', 'later', '-b', brokers), [{ ...here, name: 'later', current: true }]);
+    await profile('delete', 'later');
   });
 });
 

@@ -15,7 +15,12 @@ export function addProfileCommand(program: Command): void {
   const command = (usage: string, description: string): Command =>
     profile.command(usage).description(description).addOption(jsonOption());
 
-  addDestroyOptions(command('create <name>', 'create or replace a profile; the first one becomes the current profile'))
+  addDestroyOptions(
+    command(
+      'create <name>',
+      'create or replace a profile; it becomes the current profile if there is none, or with --use',
+    ),
+  )
     .option('-b, --brokers <list>', 'bootstrap broker addresses, as HOST:PORT,...')
     .addOption(bootstrapServerOption())
     .option('--use', 'make this the current profile', false)
