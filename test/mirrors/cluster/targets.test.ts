@@ -1,7 +1,8 @@
-/** Mirrors on clusters with other controllers, after repairs of their metadata, and with earlier versions. */
+/** Mirrors on clusters with other controllers, after repairs of their metadata, and after their deletion. */
 import assert from 'node:assert/strict';
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { it, type TestContext } from 'node:test';
+import { MIRROR_MARK } from '../../../src/server/state/earlier-releases/rejected-directories.ts';
 import { findZooKeeper, startEnsemble } from '../../harness/kafka/zookeeper.ts';
 import { blocksOf } from '../../harness/manual/blocks.ts';
 import { MirrorSite } from '../../harness/mirror/mirror-site.ts';
@@ -102,13 +103,16 @@ it('restoring metadata from before a cutover changes neither records nor groups'
   assert.equal(await sluice('consume orders --group billing --max 2'), 'd\ne\n');
 });
 
-it('a topic takes writes and config changes after its mirror is deleted and the node restarts', async (context) => {
+it('deleting the last mirror unmarks the directory, and its topic takes writes after a restart', async (context) => {
   const { nodes, sluice, untilValues } = await singleTarget(context);
+  const isMarked = () => readFileSync(nodes.path(1, 'data', 'meta.properties'), 'utf8').includes(MIRROR_MARK);
   await nodes.kill(1);
+  assert.ok(isMarked());
   await nodes.start(1);
   await sluice('mirrors failover old --yes');
   await sluice('mirrors delete old --yes');
   await nodes.stop(1);
+  assert.ok(!isMarked());
   await nodes.start(1);
   await sluice('produce orders', 'c\n');
   await untilValues('abc');

@@ -1,11 +1,12 @@
 /** A broker that has lost its object store setting would serve tiered logs without their older records. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { Client, string } from 'sluice';
 import { until } from '../../../src/common/base/until.test-support.ts';
+import { TIER_MARK } from '../../../src/server/state/earlier-releases/rejected-directories.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { type BrokerProcess, startBrokerProcess } from '../../harness/sluice/sluice-process.ts';
 import { unusedPort } from '../../harness/system/ports.ts';
@@ -57,6 +58,7 @@ test('a broker without an object store rejects a directory with tiered logs unti
     };
     node = await startBrokerProcess(join(root, 'data'), { settings });
   };
+  const isMarked = () => readFileSync(join(root, 'data', 'meta.properties'), 'utf8').includes(TIER_MARK);
 
   await restart({ hasStore: false });
   await send(brokers, 'tiered');
@@ -64,10 +66,12 @@ test('a broker without an object store rejects a directory with tiered logs unti
   await alter(brokers, TIERED);
   await until(() => !readdirSync(join(root, 'data', `${topic}-0`)).includes(`${'0'.repeat(20)}.log`));
   await assert.rejects(restart({ hasStore: false }), /has no object store/);
+  assert.ok(isMarked());
   await restart();
   assert.deepEqual(await read(brokers), ['tiered']);
 
   await alter(brokers, TIERING_OFF);
   await restart({ hasStore: false });
+  assert.ok(!isMarked());
   await send(brokers, 'local');
 });
