@@ -92,6 +92,7 @@ system_packages() { # system_packages PACKAGE... : installs these and any missin
   command -v chromium >/dev/null || wanted+=(chromium)
   [ -f /usr/lib/libreoffice/program/libsclo.so ] || wanted+=(libreoffice-calc)
   [ -x /usr/sbin/nginx ] || wanted+=(nginx)
+  compgen -G "/usr/lib/*/rsyslog/omkafka.so" >/dev/null || wanted+=(rsyslog rsyslog-kafka)
   command -v openssl >/dev/null || wanted+=(openssl)
   command -v curl >/dev/null || wanted+=(curl)
   command -v redis-server >/dev/null || wanted+=(redis-server)
