@@ -15,6 +15,9 @@ const MISTAKES = {
   header: 'headers',
   timeStamp: 'timestamp',
   partitionId: 'partition',
+  keys: 'key',
+  partitions: 'partition',
+  timestampMs: 'timestamp',
 };
 
 test('a listed name in any case style is rejected if the field that it stands for is absent', () => {

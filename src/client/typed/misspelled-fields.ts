@@ -6,13 +6,16 @@ import { SluiceError } from '../../common/base/errors.ts';
 const MEANT_FIELDS: ReadonlyMap<string, string> = new Map([
   ['topic', 'topic'],
   ['partition', 'partition'],
+  ['partitions', 'partition'],
   ['partitionid', 'partition'],
   ['key', 'key'],
+  ['keys', 'key'],
   ['partitionkey', 'key'],
   ['value', 'value'],
   ['header', 'headers'],
   ['headers', 'headers'],
   ['timestamp', 'timestamp'],
+  ['timestampms', 'timestamp'],
 ]);
 const MAX_CACHED_NAMES = 1000;
 /** Longer names resemble no field, and are not cached. */
