@@ -45,6 +45,7 @@ interface Parts {
 interface Registration {
   /** Resolves when the attempt has ended, or has taken too long. */
   readonly waited: Promise<unknown>;
+  isLate: boolean;
   endedMs: number | undefined;
 }
 
@@ -125,10 +126,15 @@ export class DeadLetterTopic {
       .finally(() => {
         registration.endedMs = clock.monotonicMs();
       });
-    const onTimeout = () =>
+    const onTimeout = (): void => {
+      registration.isLate = true;
       this.#warnOnce(`${hidden} until an offset commit to group ${group}${REDRIVE_SUFFIX} succeeds`);
+    };
+    // All partitions share one coordinator, so its outage delays the consumer only once.
+    const isDown = this.#registrations.values().some(({ isLate, endedMs }) => isLate && endedMs === undefined);
     const registration: Registration = {
-      waited: withTimeout(clock, MAX_REGISTRATION_WAIT_MS, attempt, onTimeout),
+      waited: withTimeout(clock, isDown ? 0 : MAX_REGISTRATION_WAIT_MS, attempt, onTimeout),
+      isLate: false,
       endedMs: undefined,
     };
     this.#registrations.set(partition, registration);

@@ -101,3 +101,16 @@ test('at its first dead letter, a consumer warns once of each permission that it
   assert.match(retention!, /may expire.*DescribeConfigs permission on topic failed$/);
   assert.deepEqual([others, (await cluster.records('failed')).length], [[], 4]);
 });
+
+test('an outage of the redrive group delays the consumer once, and not for each partition', async (context) => {
+  await using cluster = await startCluster({ topics: { failed: 2 } });
+  cluster.addFault({ requests: 'OffsetCommit', group: 'g.redrive', error: 'COORDINATOR_NOT_AVAILABLE' });
+  await using own = new Cluster({ bootstrapServers: cluster.bootstrapServers, logger: { warn: () => undefined } });
+  const topic = new DeadLetterTopic({ cluster: own, consumer: { groupId: 'g' } }, 'failed', own.closing);
+  await topic.onWritten(0);
+  const after = context.mock.method(own.dependencies.clock, 'after');
+  const written = topic.onWritten(1);
+  const delays = after.mock.calls.map((call) => call.arguments[0]);
+  await written;
+  assert.deepEqual([delays.includes(0), delays.includes(5000)], [true, false]);
+});
