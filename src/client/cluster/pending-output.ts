@@ -27,7 +27,6 @@ export interface OutputDependent {
 export class PendingOutput {
   readonly sources = new Set<OutputSource>();
   #consumers: readonly OutputConsumer[] = [];
-  readonly #writeFailures = new WeakSet<SluiceError>();
 
   addConsumer(consumer: OutputConsumer): void {
     this.#consumers = [...this.#consumers, consumer];
@@ -45,16 +44,6 @@ export class PendingOutput {
       if (next !== undefined) found = found === undefined ? next : allDependents([found, next]);
     }
     return found;
-  }
-
-  onWriteFailed(error: SluiceError, dependent: OutputDependent | undefined): void {
-    this.#writeFailures.add(error);
-    dependent?.onWriteFailed(error);
-  }
-
-  /** Whether a `write` without a callback has failed with this very error. */
-  isWriteFailure(error: unknown): error is SluiceError {
-    return this.#writeFailures.has(error as SluiceError);
   }
 
   describeOutage(nowMs: number): string | undefined {

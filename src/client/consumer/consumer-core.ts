@@ -155,8 +155,10 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     );
     const mustExist = until === 'end';
     this.#initial = new InitialPartitions(cluster, { groupId: group?.groupId, createTopics, mustExist });
-    const stop = (error: SluiceError): void => this.#fail(error);
-    this.failedWrites = new FailedWrites({ output: cluster.output, log: cluster.log, delivery: this.#delivery, stop });
+    this.failedWrites = new FailedWrites({
+      hasRecordInProgress: () => this.#delivery.hasRecordInProgress(),
+      stop: (error) => this.#fail(error),
+    });
     this.#offsetManager = new OffsetManager(cluster, this.#options, {
       link: this.#link,
       assigned: this.#assigned,

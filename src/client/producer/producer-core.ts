@@ -207,7 +207,7 @@ export class ProducerCore implements AsyncDisposable {
 
   /** Keeps the error of a record that was written without a callback, for `flush` and `takeWriteFailure`. */
   reportWriteFailure(error: SluiceError, dependent?: OutputDependent): void {
-    this.#cluster.output.onWriteFailed(error, dependent);
+    dependent?.onWriteFailed(error);
     for (const flush of this.#waitingFlushes) flush.failure ??= error;
     this.#failureForFlush ??= error;
     this.#failureForWrite ??= error;

@@ -183,71 +183,75 @@ test('a failure does not stop the consumer if it has a callback, or if no record
   assert.deepEqual([loop.status, world.committed()], ['pending', 2]);
 });
 
-/** The handler of partition 0 writes a record that fails while the handler of partition 1 is running `other`. */
-async function failDuring(other: () => Promise<unknown>) {
-  const setting = setUp({}, {}, 2);
-  const { world, codes, producer, consumer } = setting;
-  let attempts = 0;
-  const handle = async ({ partition }) => {
-    if (partition === 1) return attempts === 0 && other();
-    await world.sleep(100);
-    codes['invoices'] = attempts++ === 0 ? INVALID_RECORD : NONE;
-    producer.write(OUTPUT);
-    return producer.flush();
-  };
-  for (const partition of [0, 1]) world.logs.append(TOPIC, partition, ['a']);
-  const loop = watch(consumer.run(handle, { concurrency: 2 }));
-  await setting.receive();
-  return { ...setting, loop };
-}
-
-test('no commit passes a failed write until every call that was running has failed with its error', async () => {
-  const other = Promise.withResolvers();
-  let failure: unknown;
-  const { world, loop, consumer, receive } = await failDuring(() => other.promise);
-  await consumer.commit().catch((error) => (failure = error));
-  assert.deepEqual([loop.status, world.committed(0)], ['pending', 0]);
+test('no commit passes a rejected output until its record is a dead letter', async () => {
+  const { world, codes, producer, consumer, receive } = setUp();
+  codes['invoices'] = INVALID_RECORD;
+  const handle = ({ value }) => value === 'b' && producer.write(OUTPUT) && producer.flush();
+  const loop = watch(consumer.run(handle, { retries: 4, retryBackoffMs: 10_000, deadLetterTopic: 'audit' }));
+  await receive('a', 'b');
   await receive();
-  assert.match(consumer.health().reason, /waiting for the handlers that were running during a failed write/);
-  other.reject(new Error('cannot bill', { cause: failure }));
-  await receive();
-  assert.deepEqual([loop.status, world.committed(0), world.committed(1)], ['pending', 1, 1]);
+  await assert.rejects(consumer.commit(), { code: 'INVALID_RECORD' });
+  assert.deepEqual([loop.status, world.committed()], ['pending', 0]);
+  assert.match(consumer.health().reason, /waiting for the dead letter of a record whose output was rejected/);
+  for (let round = 0; round < 4; round++) await receive();
+  assert.deepEqual([loop.status, world.committed()], ['pending', 2]);
 });
 
-for (const outcome of ['resolve', 'reject']) {
-  test(`a failed write ends the loop if another call that was running goes on to ${outcome} without its error`, async () => {
-    const other = Promise.withResolvers();
-    const { world, loop, consumer, receive, warnings } = await failDuring(() => other.promise);
-    other[outcome](new Error('unrelated'));
-    await receive();
+for (const method of ['run', 'runBatches']) {
+  test(`${method} ends if a retry succeeds because the handler has emptied its buffer`, async () => {
+    const { world, codes, producer, consumer, receive } = setUp();
+    codes['invoices'] = INVALID_RECORD;
+    const buffer = [OUTPUT];
+    const handle = () => buffer.splice(0).every((record) => producer.write(record)) && producer.flush();
+    const loop = watch(consumer[method](handle, { deadLetterTopic: 'audit' }));
+    await receive('a', 'b');
     await world.timeOf(consumer.close());
-    assert.deepEqual([loop.status, world.committed(0), world.committed(1)], ['INVALID_RECORD', 0, 0]);
-    assert.match(warnings.join(), /await send instead of write and flush/);
+    assert.deepEqual([loop.status, world.committed()], ['INVALID_RECORD', 0]);
   });
 }
 
-test('the retries after a failed write do not overlap, even if the write preceded the other call', async () => {
-  const { world, codes, producer, consumer, receive } = setUp({}, {}, 2);
-  const attempts = [0, 0];
-  const runningAtRetry: number[] = [];
-  let running = 0;
-  const handle = async ({ partition }) => {
-    if (attempts[partition]++ > 0) runningAtRetry.push(running);
-    if (attempts[0] + attempts[1] === 1) producer.write(OUTPUT);
-    running++;
-    await Promise.all([producer.flush(), world.sleep(1000)]).finally(() => running--);
-  };
+test('a dead letter for another error does not excuse a rejected output', async () => {
+  const { world, codes, producer, consumer, receive } = setUp();
   codes['invoices'] = INVALID_RECORD;
-  for (const partition of [0, 1]) world.logs.append(TOPIC, partition, ['a']);
-  void consumer.run(handle, { concurrency: 2 });
-  await receive();
-  assert.deepEqual([runningAtRetry, world.committed(0), world.committed(1)], [[0, 0], 1, 1]);
+  const buffer = [OUTPUT];
+  const handle = () => producer.write(buffer.pop() ?? assert.fail('empty')) && producer.flush();
+  const loop = watch(consumer.run(handle, { retries: 1, deadLetterTopic: 'audit' }));
+  await receive('a');
+  assert.deepEqual([loop.status, world.committed()], ['INVALID_RECORD', 0]);
 });
 
-test('close() commits nothing while a hung call may own a failed write', async () => {
-  const { world, consumer } = await failDuring(() => FOREVER);
+test('an output topic that refuses every record ends the loop', async () => {
+  const { world, codes, producer, consumer, receive } = setUp();
+  codes['invoices'] = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+  const handle = () => producer.write(OUTPUT) && producer.flush();
+  const loop = watch(consumer.run(handle, { retries: 0, deadLetterTopic: 'audit' }));
+  await receive('a', 'b');
+  assert.deepEqual([loop.status, world.committed()], ['TOPIC_AUTHORIZATION_FAILED', 0]);
+});
+
+for (const writer of [0, 1]) {
+  test(`a rejected output of call ${writer} ends the loop if another call runs beside it`, async () => {
+    const { world, codes, producer, consumer, receive } = setUp({}, {}, 2);
+    codes['invoices'] = INVALID_RECORD;
+    let calls = 0;
+    const handle = () => {
+      if (calls++ === writer) producer.write(OUTPUT);
+      return world.sleep(100).then(() => producer.flush());
+    };
+    for (const partition of [0, 1]) world.logs.append(TOPIC, partition, ['a']);
+    const loop = watch(consumer.run(handle, { concurrency: 2, retries: 0, deadLetterTopic: 'audit' }));
+    await receive();
+    assert.deepEqual([loop.status, world.committed(0), world.committed(1)], ['INVALID_RECORD', 0, 0]);
+  });
+}
+
+test('close() commits nothing while a call whose output was rejected hangs', async () => {
+  const { world, codes, producer, consumer, receive } = setUp();
+  codes['invoices'] = INVALID_RECORD;
+  void consumer.run(({ value }) => value === 'b' && producer.write(OUTPUT) && FOREVER);
+  await receive('a', 'b');
   await world.timeOf(consumer.close({ timeoutMs: 1000 }));
-  assert.equal(world.committed(0), 0);
+  assert.equal(world.committed(), 0);
 });
 
 test('a handler that swallows the error of flush ends the loop', async () => {

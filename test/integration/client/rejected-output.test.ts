@@ -8,13 +8,13 @@ const cluster = await startCluster();
 after(() => cluster.close());
 const RETRYING = { retries: 1, retryBackoffMs: 1 };
 
-async function setUp(name: string, values: string[], partitions = 1) {
+async function setUp(name: string, values: string[]) {
   const client = cluster.client();
   const [output, deadLetterTopic] = [`${name}-output`, `${name}-failed`];
-  await client.admin().createTopic({ name, partitions });
+  await client.admin().createTopic({ name, partitions: 1 });
   await client.admin().createTopic({ name: output, partitions: 1, configs: { 'max.message.bytes': '1000' } });
   const producer = client.producer();
-  await producer.sendAll(values.map((value, index) => ({ topic: name, partition: index % partitions, value })));
+  await producer.sendAll(values.map((value) => ({ topic: name, value })));
   const consumer = client.consumer({ groupId: name, topics: [name], until: 'end', value: string });
   const write = ({ value }) => producer.write({ topic: output, value: value === 'large' ? 'x'.repeat(5000) : value });
   const valuesOf = async (topic: string) => (await cluster.records(topic)).map(({ value }) => value);
@@ -54,19 +54,4 @@ test('a record is not dead-lettered for the error of an earlier record that its 
   };
   await consumer.run(handle, { ...options, retries: 0 });
   assert.deepEqual(await outcome(), [['sent', 'a'], ['large'], 2n]);
-});
-
-test('of concurrent calls that fail together, only the one whose output is rejected is dead-lettered', async () => {
-  const { producer, consumer, write, outcome, options } = await setUp('together', ['a', 'large', 'b', 'c'], 4);
-  const started = new Set<number>();
-  const allStarted = Promise.withResolvers<void>();
-  const handle = async (record) => {
-    if (started.add(record.partition).size === 4) allStarted.resolve();
-    await allStarted.promise;
-    write(record);
-    await producer.flush();
-  };
-  await consumer.run(handle, { ...options, retries: 0, concurrency: 4 });
-  const [outputs, deadLetters] = await outcome();
-  assert.deepEqual([outputs.sort(), deadLetters], [['a', 'b', 'c'], ['large']]);
 });

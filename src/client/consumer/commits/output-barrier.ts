@@ -90,7 +90,7 @@ export class OutputBarrier {
     const outage = this.#cluster.output.describeOutage(nowMs);
     if (outage !== undefined) return commitDelayed(`a producer of the same client, which ${outage}`);
     return (
-      failure && commitDelayed(`the handlers that were running during a failed write: ${describeFailure(failure)}`)
+      failure && commitDelayed(`the dead letter of a record whose output was rejected: ${describeFailure(failure)}`)
     );
   }
 

@@ -62,8 +62,6 @@ export class HandledRecord {
   readonly state = new HandlerState();
   /** Whether later records may have been delivered along with it. */
   isRange = false;
-  /** The number that `FailedWrites` has given to the handler's call. 0 while none is running. */
-  runningCall = 0;
 
   constructor(delivered: InProgress, window: Window) {
     this.delivered = delivered;

@@ -53,7 +53,6 @@ export class TaskProcessor<Input> {
   readonly #classifyError: ErrorHandlingOptions<Input>['classifyError'];
   readonly #deadLetters: DeadLetterWriter | undefined;
   readonly #reporter: FailureReporter<Input>;
-  #lastTurn: Promise<void> | undefined;
 
   constructor(parts: ProcessorParts<Input>, options: ErrorHandlingOptions<Input>) {
     const { cluster, consumer } = parts;
@@ -76,8 +75,6 @@ export class TaskProcessor<Input> {
     const { handled } = task;
     const redelivery = this.#tracksCalls ? consumer.handlerInput.redeliveryOf(handled) : undefined;
     if (redelivery?.hasBoundaryAfter(handled.offset)) task.splitAt(redelivery.boundaries);
-    let takesTurns = false;
-    let endTurn: (() => void) | undefined;
     for (; ; handled.state.callAgain(this.#nowMs())) {
       if (redelivery?.isDeadLetter(handled.delivered) && task.inputKind === 'record') {
         handled.state.onReturned();
@@ -94,39 +91,21 @@ export class TaskProcessor<Input> {
       } catch (error) {
         failure = { error };
       }
-      endTurn?.();
+      const isForeignWrite = consumer.failedWrites.onCallEnded(handled, failure);
       let outcome: Outcome | undefined;
       if (failure === undefined) {
-        consumer.failedWrites.onCallReturned(handled);
         handled.state.onReturned();
         if (this.scheduler.onSuccess()) this.#reporter.onRecovered(handled);
         outcome = task.advance() ? await this.#beforeNextRange(task) : 'finished';
       } else {
         const { error } = failure;
-        const failedWrite = consumer.failedWrites.onCallFailed(handled, error);
-        takesTurns ||= failedWrite !== undefined;
         handled.state.onFailed(error, redelivery?.takeFailures(handled.delivered));
         // `onError` is not told of an error that the handler has caught.
         if (!call?.hasCaughtAbort) void this.#reporter.onFailure(error, input, handled);
-        outcome = await this.#onFailure(task, error, { call, isShared: failedWrite === 'shared' });
-      }
-      if (outcome === undefined && takesTurns) {
-        endTurn = await this.#nextTurn();
-        // A seek by the failing handler must not end its retries, or they would never be exhausted.
-        if (!handled.isSought) outcome = this.#outcomeIfNotStartable(handled);
-        if (outcome !== undefined) endTurn();
+        outcome = await this.#onFailure(task, error, { call, isForeignWrite });
       }
       if (outcome !== undefined) return outcome;
     }
-  }
-
-  /** Calls that have failed with a write's error continue one at a time, which shows whose write it was. */
-  async #nextTurn(): Promise<() => void> {
-    const previous = this.#lastTurn;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.#lastTurn = promise;
-    await previous;
-    return resolve;
   }
 
   async close(): Promise<void> {
@@ -147,7 +126,7 @@ export class TaskProcessor<Input> {
   async #onFailure(
     task: Task<Input>,
     thrown: unknown,
-    { call, isShared }: { readonly call: HandlerCall | undefined; readonly isShared: boolean },
+    { call, isForeignWrite }: { readonly call: HandlerCall | undefined; readonly isForeignWrite: boolean },
   ): Promise<Outcome | undefined> {
     const { handled } = task;
     const { handlerInput } = this.#parts.consumer;
@@ -155,7 +134,7 @@ export class TaskProcessor<Input> {
     const { kind, error } = this.#classify(thrown, call);
     const failed: FailedCall = {
       kind,
-      isShared,
+      isForeignWrite,
       input: task.inputKind,
       usedRetries: handled.state.failures.counted,
       isRedelivered: call?.isRedelivered ?? false,
@@ -261,6 +240,7 @@ export class TaskProcessor<Input> {
   async #writeDeadLetter(task: Task<Input>, error: unknown): Promise<void> {
     const writer = this.#deadLetters!;
     await writer.write(task.original(), error);
+    this.#parts.consumer.failedWrites.onDeadLetter(task.handled, error);
     this.#reporter.onDeadLetter(error, task.handled, writer.topic);
     if (this.#tracksCalls) this.#parts.consumer.handlerInput.skipOnRedelivery(task.handled, error);
   }
@@ -277,11 +257,7 @@ export class TaskProcessor<Input> {
     const { handled } = task;
     handled.state.nextRange(this.#nowMs());
     if (consumer.budget.isSpent()) await consumer.budget.yield();
-    return this.#outcomeIfNotStartable(handled);
-  }
-
-  #outcomeIfNotStartable(handled: HandledRecord): Outcome | undefined {
-    const decision = this.#parts.consumer.handled.decide(handled, this.#isStopping());
+    const decision = consumer.handled.decide(handled, this.#isStopping());
     return decision === 'start' ? undefined : decision === 'wait' ? 'paused' : 'givenUp';
   }
 
