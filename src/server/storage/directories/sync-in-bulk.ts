@@ -12,7 +12,7 @@ import type { TurnBudget } from '../../system/scheduling/turn-budget.ts';
 import type { Log } from '../log/log.ts';
 
 /** For fewer logs, individual flushes are just as fast, and do not wait for other processes' writes to the volume. */
-export const MIN_LOGS_IN_BULK = 32;
+export const MIN_LOGS_IN_BULK = 64;
 
 /** Makes the logs durable, except for what only their own flush can do. Rejects with the I/O error of a sync. */
 export async function syncInBulk(
