@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { PartitionLag } from '../../../src/client/admin/group-lag.ts';
+import { BrokerConnection } from '../../../src/client/cluster/broker-connection.ts';
 import { Cluster } from '../../../src/client/cluster/cluster.ts';
 import { systemDependencies } from '../../../src/client/cluster/dependencies.ts';
 import { ProducerCore } from '../../../src/client/producer/producer-core.ts';
@@ -12,6 +13,9 @@ import { systemClock } from '../../../src/common/base/clock.ts';
 import { silentLogger } from '../../../src/common/base/logging/logger.ts';
 import { SimulatedClock } from '../../../src/common/base/simulated-clock.test-support.ts';
 import { describeLogDirs } from '../../../src/common/protocol/apis/describe-log-dirs.ts';
+import { describeShareGroupOffsets } from '../../../src/common/protocol/apis/describe-share-group-offsets.ts';
+import { offsetFetch } from '../../../src/common/protocol/apis/offset-fetch.ts';
+import { ErrorCode } from '../../../src/common/protocol/error-codes.ts';
 import { disk } from '../../../src/server/system/files/disk.ts';
 import { makeTemporaryDirectory } from '../../../src/server/system/files/temporary-directory.ts';
 import { startBroker } from '../../../src/testing/embedded.ts';
@@ -21,6 +25,7 @@ import { ClusterSampler } from '../../../src/tools/console/history/cluster-sampl
 import { CLUSTER, groupSeries, type Row, type Sample, topicSeries } from '../../../src/tools/console/history/frames.ts';
 import { History } from '../../../src/tools/console/history/history.ts';
 import { historyRoutes } from '../../../src/tools/console/history/routes.ts';
+import { sourcesOf } from '../../../src/tools/console/history/series-sources.ts';
 
 const RECORDS = 100;
 const PASSED_MS = 100_000;
@@ -120,6 +125,30 @@ test("a queue's lag excludes finished jobs behind a delayed job", async () => {
   const [{ lag }] = (await admin.groupLag(await admin.describeGroup('emails'))) as [PartitionLag];
   assert.equal(sample.get(groupSeries('emails'))![2], lag);
   assert.ok(lag! < 2, `lag ${lag}`);
+});
+
+test('the sources of a lag series are listed while a coordinator is down', async (context) => {
+  await using broker = await startBroker({ topics: { orders: 1 } });
+  await using cluster = new Cluster({ bootstrapServers: broker.bootstrapServers });
+  for (const group of ['billing', 'unavailable'])
+    await new Admin(cluster).commitGroupOffsets(group, [{ topic: 'orders', partition: 0, offset: 0n }]);
+  const errorCode = ErrorCode.COORDINATOR_NOT_AVAILABLE;
+  const { request } = BrokerConnection.prototype;
+  async function duringOutage(this: BrokerConnection, ...call: Parameters<typeof request>): Promise<unknown> {
+    if (call[0].key === describeShareGroupOffsets.key) {
+      const topics = [{ topicName: 'jobs', partitions: [{ partitionIndex: 0, startOffset: -1, errorCode }] }];
+      return { groups: [{ groupId: 'emails', errorCode: ErrorCode.NONE, topics }] };
+    }
+    const response = await request.apply(this, call);
+    if (call[0].key !== offsetFetch.key) return response;
+    const { groups } = response as { groups: { groupId: string }[] };
+    return {
+      groups: groups.map((each) => (each.groupId === 'unavailable' ? { ...each, errorCode, topics: [] } : each)),
+    };
+  }
+  context.mock.method(BrokerConnection.prototype, 'request', duringOutage as typeof request);
+  assert.deepEqual(await sourcesOf(cluster, { topic: 'orders' }), ['billing']);
+  assert.deepEqual(await sourcesOf(cluster, { group: 'emails' }), ['jobs']);
 });
 
 async function historyWith(sample: Sample, directory: string): Promise<History> {

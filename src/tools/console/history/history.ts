@@ -7,7 +7,7 @@ import { chartPoints } from './chart-points.ts';
 import { type Sample, type Series, subjectCount } from './frames.ts';
 import { DAY_MS, HistoryStore, type HistoryStoreDependencies, SAMPLE_INTERVAL_MS } from './history-store.ts';
 import { LiveSamples, type Sampler } from './live-samples.ts';
-import type { Total } from './series-sources.ts';
+import type { LagTotal } from './series-sources.ts';
 
 export interface HistoryOptions {
   /** Only one process may use the directory at a time. */
@@ -17,7 +17,7 @@ export interface HistoryOptions {
   /** Without it, new charts have only the stored samples. */
   readonly createLiveSampler?: () => Sampler;
   /** Lists what the sampler adds up in a total. Without it, totals are not considered to hide anything. */
-  readonly readSources?: (total: Total) => Promise<readonly string[]>;
+  readonly readSources?: (total: LagTotal) => Promise<readonly string[]>;
   readonly onClose?: () => Promise<void>;
 }
 
@@ -108,7 +108,7 @@ export class History {
     return { ...chartPoints(points, { from, to, maxGapMs: MAX_GAP_MS, combine }), isLive: live !== undefined };
   }
 
-  async sourcesOf(total: Total): Promise<readonly string[]> {
+  async sourcesOf(total: LagTotal): Promise<readonly string[]> {
     return (await this.#options.readSources?.(total)) ?? [];
   }
 

@@ -10,7 +10,7 @@ import type { ApiRequest, Route } from '../api/route.ts';
 import { readVisibility } from '../api/views/visibility.ts';
 import { CLUSTER, groupSeries, readSeries, SERIES, topicSeries } from './frames.ts';
 import type { HistoryReader } from './history.ts';
-import { sourcesOf, type Total } from './series-sources.ts';
+import { type LagTotal, sourcesOf } from './series-sources.ts';
 
 export function historyRoutes(history: HistoryReader): readonly Route[] {
   const handle = async (request: ApiRequest): Promise<unknown> => {
@@ -18,9 +18,10 @@ export function historyRoutes(history: HistoryReader): readonly Route[] {
     const series = choiceParameter(query, 'series', [...SERIES, 'bytesRead']);
     const range = { from: numberParameter(query, 'from'), to: numberParameter(query, 'to') };
     const subject = await subjectOf(request);
-    const [topic, group] = [query.get('topic') || undefined, query.get('group') || undefined];
-    if (series === 'lag' || series === 'lagSeconds') await checkSeesAll(request, history, { of: 'lag', topic, group });
-    else if (subject === CLUSTER) await checkSeesAll(request, history, { of: 'throughput' });
+    if (subject !== CLUSTER && (series === 'lag' || series === 'lagSeconds')) {
+      const group = query.get('group');
+      await checkSeesAll(request, history, group ? { group } : { topic: query.get('topic')! });
+    }
     if (series === 'bytesRead') return history.read(readSeries(subject), 'bytes', range);
     return history.read(subject, series, range);
   };
@@ -47,22 +48,22 @@ async function subjectOf({ query, cluster, admin, signal }: ApiRequest): Promise
 }
 
 /** A stored total cannot be split, so it is served only to a user who sees everything that the sampler adds up. */
-async function checkSeesAll(request: ApiRequest, history: HistoryReader, total: Total): Promise<void> {
-  // For most administrators, this saves listing the cluster twice, and works while a coordinator is down.
+async function checkSeesAll(request: ApiRequest, history: HistoryReader, total: LagTotal): Promise<void> {
+  const kind = 'group' in total ? 'topics' : 'groups';
+  // For most administrators, this saves listing the sources twice.
   const { seesAll = [] } = (await readVisibility(request).catch(recoverWith(undefined))) ?? {};
-  if (seesAll.includes('topics') && seesAll.includes('groups')) return;
-  // The sampler's list comes first, so that a topic that is created in between does not seem hidden.
+  if (seesAll.includes(kind)) return;
+  // The sampler's list comes first, so that a source that is added in between does not seem hidden.
   const sampled = new Set(await history.sourcesOf(total));
   if (sampled.isSubsetOf(new Set(await sourcesOf(request.cluster, total)))) return;
-  const hidden = total.of === 'lag' && total.group === undefined ? 'topics or groups' : 'topics';
   throw new RequestError(
     403,
     'HIDDEN_RESOURCES',
-    `This chart includes ${hidden} that you are not authorized to describe.`,
+    `This chart includes ${kind} that you are not authorized to describe.`,
   );
 }
 
-/** The cluster's totals require the same permission as DescribeLogDirs. */
+/** The totals include topics that the user may not see, so they require the same permission as DescribeLogDirs. */
 async function checkMayDescribe(cluster: Cluster, signal: AbortSignal): Promise<void> {
   const { errorCode, results } = await cluster.call('any', describeLogDirs, { topics: [] }, { signal });
   // Older brokers return no directories instead of an error.

@@ -1,20 +1,14 @@
-/** Which topics and groups a series adds up. Brokers leave out those that the connection's user may not describe. */
-import { listTopics } from '../../../client/admin/topics.ts';
+/** What a lag series adds up. Brokers leave out the topics and groups that the connection's user may not describe. */
 import type { Cluster } from '../../../client/cluster/cluster.ts';
-import { SluiceError } from '../../../common/base/errors.ts';
-import { offsetsOfGroup, surveyGroups, type TimedOffset } from '../../inspect/cluster/all-groups.ts';
+import { recoverWith } from '../../../common/base/errors.ts';
+import { allGroups, topicsOfGroup, withoutStaleOffsets } from '../../inspect/cluster/all-groups.ts';
 
-/** A series that covers more than the resource it belongs to. */
-export type Total =
-  { readonly of: 'throughput' } | { readonly of: 'lag'; readonly topic?: string; readonly group?: string };
+export type LagTotal = { readonly group: string } | { readonly topic: string };
 
-/** The names of the topics, or for lag `TOPIC GROUP` for each topic of each group. */
-export async function sourcesOf(cluster: Cluster, total: Total): Promise<string[]> {
-  if (total.of === 'throughput') return (await listTopics(cluster)).map(({ name }) => name);
-  const namesOf = (group: string, offsets: readonly TimedOffset[]): string[] =>
-    offsets.flatMap(({ topic, isStale }) => (isStale || topic !== (total.topic ?? topic) ? [] : `${topic} ${group}`));
-  if (total.group !== undefined) return namesOf(total.group, await offsetsOfGroup(cluster, total.group));
-  const { groups, isComplete } = await surveyGroups(cluster);
-  if (isComplete) return groups.flatMap(({ id, offsets }) => namesOf(id, offsets));
-  throw new SluiceError('COORDINATOR_NOT_AVAILABLE', 'the offsets of some groups are unavailable', { retriable: true });
+/** The topics of a group, or those groups of a topic whose coordinators are available. */
+export async function sourcesOf(cluster: Cluster, total: LagTotal): Promise<string[]> {
+  if ('group' in total) return topicsOfGroup(cluster, total.group).catch(recoverWith([], 'GROUP_AUTHORIZATION_FAILED'));
+  return withoutStaleOffsets(await allGroups(cluster))
+    .filter(({ offsets }) => offsets.some(({ topic }) => topic === total.topic))
+    .map(({ id }) => id);
 }

@@ -172,16 +172,17 @@ export async function timedOffsets(
   return offsets.get(id)?.offsets ?? [];
 }
 
-/** The offsets of one group of any type. */
-export function offsetsOfGroup(cluster: Cluster, id: string): Promise<TimedOffset[]> {
+/** The topics that a group of any type consumes, with duplicates. Works even while a share coordinator is down. */
+export function topicsOfGroup(cluster: Cluster, id: string): Promise<string[]> {
   return withCoordinator(cluster, id, {}, async (connection) => {
-    const [committed, shared]: [Offsets, Offsets] = [new Map(), new Map()];
+    const committed: Offsets = new Map();
     await readOffsets(connection, [id], committed);
-    if (connection.versions.serves(describeShareGroupOffsets)) await readShareOffsets(connection, [id], shared);
-    const found = [...committed.values(), ...shared.values()];
-    if (found.some(({ lacksOffsets }) => lacksOffsets))
-      throw brokerError(ErrorCode.COORDINATOR_NOT_AVAILABLE, `group ${id}`);
-    return found.flatMap(({ offsets }) => offsets);
+    const { offsets = [], lacksOffsets } = committed.get(id) ?? {};
+    if (lacksOffsets) throw brokerError(ErrorCode.COORDINATOR_NOT_AVAILABLE, `group ${id}`);
+    const names = offsets.filter(({ isStale }) => !isStale).map(({ topic }) => topic);
+    if (!connection.versions.serves(describeShareGroupOffsets)) return names;
+    const { groups } = await connection.request(describeShareGroupOffsets, { groups: [{ groupId: id, topics: null }] });
+    return [...names, ...groups.flatMap(({ topics }) => topics.map(({ topicName }) => topicName))];
   });
 }
 

@@ -7,6 +7,7 @@ import { Chart } from './chart.tsx';
 import { Feature } from './feature.tsx';
 import { Loading } from './messages.tsx';
 import { Columns } from './page.tsx';
+import { useLimitedKinds } from './visibility.tsx';
 
 interface HistoryChartProps extends HistoryQuery {
   readonly title: string;
@@ -32,11 +33,13 @@ export function HistoryChart({ title, format, ...query }: HistoryChartProps) {
   const [isLive, setLive] = useState(false);
   const { data, error } = useResource<History>(url, isLive ? LIVE_REFRESH_MS : REFRESH_MS);
   useEffect(() => setLive(data?.isLive === true), [data]);
+  // Unlike the rest of its page, the history is not limited to what the user may see.
+  const isWider = useLimitedKinds('topics').length > 0 && query.topic === undefined;
   if (data === undefined && error === undefined) return <Loading>{title}</Loading>;
   const { times, values } = data ?? { times: [], values: [] };
   return (
     <Chart
-      title={title}
+      title={isWider ? `${title} (all topics)` : title}
       times={times}
       series={[{ label: title, values }]}
       format={format}

@@ -34,7 +34,7 @@ export function useLacksClusterPermission(): boolean {
 }
 
 /** The kinds of which the user may not see all. Empty while that loads, so that no caveat flashes. */
-function useLimitedKinds(...kinds: readonly ResourceKind[]): ResourceKind[] {
+export function useLimitedKinds(...kinds: readonly ResourceKind[]): ResourceKind[] {
   const visibility = useContext(Current);
   return kinds.filter((kind) => visibility?.seesAll.includes(kind) === false);
 }
