@@ -5,6 +5,7 @@ import type { Cluster } from '../../../../client/cluster/cluster.ts';
 import type { ConsumerEvents } from '../../../../client/consumer/consumer-events.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
 import { recoverWith, SluiceError } from '../../../../common/base/errors.ts';
+import { containerMemoryBytes } from '../../../../server/system/process/memory-limits.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { allowedTopics } from '../../input/allowed-topics.ts';
 import { wholeNamePattern } from '../../input/name-selection.ts';
@@ -12,6 +13,7 @@ import { searches } from '../../input/record-filter.ts';
 import { printMessage } from '../../output/output.ts';
 import { formatCounted } from '../../output/progress.ts';
 import { ignoreClosedOutput } from '../../output/record-writer.ts';
+import { allowHeapGrowth } from '../../tune-v8.ts';
 import { type ConsumeOptions, isForReading, readSettingsOf } from './consume-options.ts';
 import type { DecodedOutput, Decoding } from './decoding.ts';
 import { consumeAsMember } from './read-as-member.ts';
@@ -29,6 +31,8 @@ export async function consumeRecords(topics: readonly string[], options: Consume
   }
   await using cluster = await openCluster(options, 'sluice-consume');
   decoding?.connect(cluster);
+  // In a container, V8 may have chosen a slower growth to stay within the memory limit.
+  if (containerMemoryBytes() === Number.POSITIVE_INFINITY) allowHeapGrowth();
   using _ = reportTierWaits();
   try {
     if (options.group !== undefined) {

@@ -30,6 +30,7 @@ import { printMessage, reportError } from '../../output/output.ts';
 import { isBundled } from '../../package-file.ts';
 import { stateDirectory } from '../../state-directory.ts';
 import { onStopSignal } from '../../stop-signals.ts';
+import { tuneV8ForBroker } from '../../tune-v8.ts';
 import { BrokerConsole } from './broker-console.ts';
 import { STOP_MESSAGE } from './broker-process.ts';
 import { clientAddresses } from './cluster-listeners.ts';
@@ -37,7 +38,6 @@ import { type ConfigurationOptions, loadConfiguration } from './configuration.ts
 import { createInitialTopics } from './create-initial-topics.ts';
 import { createIfDefaultDirectory } from './default-directory.ts';
 import { processAgeMs, type ReadyBrokers, registryNote } from './ready-brokers.ts';
-import { tuneV8 } from './tune-v8.ts';
 
 export interface RunBrokerOptions extends ConfigurationOptions {
   readonly logLevel: LogLevel;
@@ -126,7 +126,7 @@ export async function runBroker(
     throw error;
   });
   saveCodeCache();
-  tuneV8();
+  tuneV8ForBroker();
   if (isBundled()) preloadLazyImports(import.meta.dirname, systemClock);
   // Otherwise, the first burst of records would wait while the library is read from disk.
   if (!loadIsal() && !mayLimitAddressSpace(disk)) allowFolding(openFold);
