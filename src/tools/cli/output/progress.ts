@@ -5,8 +5,8 @@ import { colours } from './colours.ts';
 export { formatBytes, formatCount, formatCounted } from '../../../common/base/text/quantities.ts';
 
 export interface Progress {
-  /** Shows `text` after the bar. Cheap enough to call it for every batch. */
-  update(done: number, text: string): void;
+  /** Shows a text after the bar. Cheap enough for every batch, because `describe` runs only when the line is redrawn. */
+  update(done: number, describe: () => string): void;
   /** Removes the line. */
   end(): void;
 }
@@ -22,11 +22,12 @@ export function startProgress(total: number | undefined, clock: Clock): Progress
   if (!stderr.isTTY) return { update: () => undefined, end: () => undefined };
   let drawnMs = Number.NEGATIVE_INFINITY;
   return {
-    update: (done, text) => {
+    update: (done, describe) => {
       const nowMs = clock.monotonicMs();
       if (nowMs - drawnMs < REDRAW_MS) return;
       drawnMs = nowMs;
-      stderr.write(CLEAR_LINE + progressLine(done, total, { text, columns: stderr.columns || DEFAULT_COLUMNS }));
+      const columns = stderr.columns || DEFAULT_COLUMNS;
+      stderr.write(CLEAR_LINE + progressLine(done, total, { text: describe(), columns }));
     },
     end: () => {
       stderr.write(CLEAR_LINE);

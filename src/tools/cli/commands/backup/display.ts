@@ -24,7 +24,7 @@ export class BackupDisplay {
     if (step !== this.#step) this.#bar = startProgress(total, systemClock);
     this.#step = step;
     const text = `${step}, ${formatBytes(bytes)}`;
-    this.#bar?.update(done, text);
+    this.#bar?.update(done, () => text);
     if (process.stderr.isTTY || this.#json || systemClock.monotonicMs() - this.#lineMs < LINE_INTERVAL_MS) return;
     this.#lineMs = systemClock.monotonicMs();
     printMessage(`${Math.min(100, Math.floor((100 * done) / Math.max(total, 1)))} % ${text}`);

@@ -124,7 +124,7 @@ async function watchMoves(
       replicas.filter((each) => each.topic === topic && each.partition === partition),
     );
     const moving = copies.filter((list) => list.some(({ future }) => future)).length;
-    progress.update(moves.length - moving, `${formatCounted(moving, 'replica')} still moving`);
+    progress.update(moves.length - moving, () => `${formatCounted(moving, 'replica')} still moving`);
     if (moving > 0) {
       await sleep(systemClock, POLL_INTERVAL_MS);
       continue;

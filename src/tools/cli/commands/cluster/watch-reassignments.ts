@@ -48,7 +48,7 @@ export async function watchReassignments(cluster: Cluster, only?: readonly Topic
         '/s',
       ),
     ].join(', ');
-    progress.update((maxCount - ongoing.length) / maxCount, state);
+    progress.update((maxCount - ongoing.length) / maxCount, () => state);
     if (!process.stderr.isTTY && systemClock.monotonicMs() - messageMs >= MESSAGE_INTERVAL_MS) {
       messageMs = systemClock.monotonicMs();
       printMessage(state);

@@ -78,7 +78,7 @@ async function verifyOne(directory: string, { json }: VerifyOptions): Promise<Ve
       },
       onProgress: ({ partition, doneBytes, totalBytes }) => {
         progress ??= startProgress(totalBytes, systemClock);
-        progress.update(doneBytes, partition);
+        progress.update(doneBytes, () => partition);
       },
     },
     disk,

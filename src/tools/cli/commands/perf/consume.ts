@@ -51,7 +51,10 @@ export async function perfConsume(topic: string, options: PerfConsumeOptions): P
       firstBatchMs ??= lastBatchMs;
       countRecords(batch, count, maxRecords);
       const { recordsPerSecond, mibPerSecond } = ratesOf({ ...count, seconds: (lastBatchMs - startedMs) / 1000 });
-      progress.update(count.records, `${formatCount(recordsPerSecond)} records/s, ${mibPerSecond.toFixed(1)} MiB/s`);
+      progress.update(
+        count.records,
+        () => `${formatCount(recordsPerSecond)} records/s, ${mibPerSecond.toFixed(1)} MiB/s`,
+      );
       if (maxRecords !== undefined && count.records >= maxRecords) break;
     }
   } catch (error) {

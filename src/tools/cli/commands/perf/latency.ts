@@ -65,7 +65,7 @@ export async function perfLatency(topic: string, options: PerfLatencyOptions): P
     }
     if (index < 0) continue;
     histogram.record(systemClock.monotonicMs() - sentMs);
-    progress.update(index, `${histogram.summary().avg.toFixed(3)} ms on average`);
+    progress.update(index, () => `${histogram.summary().avg.toFixed(3)} ms on average`);
   }
   progress.end();
   printReport(topic, histogram, options);

@@ -165,7 +165,7 @@ class ProducerMeter {
     const { records, bytes } = this;
     const { recordsPerSecond, mibPerSecond } = ratesOf({ records, bytes, seconds: elapsedMs / 1000 });
     const done = Number.isFinite(this.#limits.records) ? records : elapsedMs;
-    this.#progress.update(done, `${formatCount(recordsPerSecond)} records/s, ${mibPerSecond.toFixed(1)} MiB/s`);
+    this.#progress.update(done, () => `${formatCount(recordsPerSecond)} records/s, ${mibPerSecond.toFixed(1)} MiB/s`);
     const intervalMs = nowMs - this.#intervalStartedMs;
     // On a terminal, the progress bar already shows this.
     if (process.stderr.isTTY || intervalMs < REPORT_INTERVAL_MS) return;

@@ -219,7 +219,7 @@ async function sendInput(
         if (!hasCapacity) await producer.drained();
       }
       bytes += length;
-      progress.update(bytes, `${formatCounted(records, 'record')}, ${formatBytes(bytes)}`);
+      progress.update(bytes, () => `${formatCounted(records, 'record')}, ${formatBytes(bytes)}`);
     }
   } catch (error) {
     failure = error;

@@ -70,7 +70,7 @@ async function apply(target: RegistryClient, plan: ImportPlan): Promise<void> {
   });
   const progress = startProgress(plan.versions.length, systemClock);
   try {
-    const onVersion = (count: number): void => progress.update(count, formatCounted(count, 'version'));
+    const onVersion = (count: number): void => progress.update(count, () => formatCounted(count, 'version'));
     await applyImport(target, plan, { signal: interruption.signal, onVersion });
   } finally {
     progress.end();
