@@ -36,7 +36,7 @@ export function allGroups(cluster: WithBrokers): Group[] {
   const shards = cluster.brokers.flatMap(({ services }) => services?.groups.states() ?? []);
   const groups = shards.flatMap(({ context }) => [...context.groups.values()]);
   return groups
-    .filter(({ groupId, isEmpty }) => !(isEmpty && groupId.endsWith(REDRIVE_SUFFIX)))
+    .filter(({ groupId, protocolType }) => protocolType !== '' || !groupId.endsWith(REDRIVE_SUFFIX))
     .sort((left, right) => (left.groupId < right.groupId ? -1 : 1));
 }
 

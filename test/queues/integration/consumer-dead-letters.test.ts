@@ -199,6 +199,16 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
     assert.match((await sluice('groups describe totals')).stderr, /totals has 2 pending dead letters/);
   });
 
+  it("do not hide the lag of an application's idle group that is named like a redrive group", async () => {
+    await client.producer().send({ topic: 'refunds', value: 'read' });
+    {
+      await using consumer = client.consumer({ groupId: 'payments.redrive', topics: ['refunds'], until: 'end' });
+      await consumer.run(() => undefined);
+    }
+    await client.producer().send({ topic: 'refunds', value: 'unread' });
+    assert.match((await sluice('groups list payments.redrive --json')).stdout, /"lag": 1\b/);
+  });
+
   it('are reported again after the offsets of their redrive group were reset', async () => {
     const failOne = async () => {
       await client.producer().send({ topic: 'tolls', value: 'a' });

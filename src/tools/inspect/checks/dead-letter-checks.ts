@@ -20,7 +20,8 @@ export async function checkPendingDeadLetters(
   findings: Findings,
 ): Promise<void> {
   const groups = new Map((await listedGroups(cluster, brokers)).map((group) => [group.id, group]));
-  const owners = [...groups.values()].flatMap((group) => redriveOwnerOf(group) ?? []);
+  // The name is enough, because only marked offsets count. A consumer that joins a redrive group must not hide them.
+  const owners = [...groups.keys()].flatMap((id) => redriveOwnerOf({ id }) ?? []);
   const read = async (id: string) => ({ id, topics: await readPendingDeadLetters(cluster, groups.get(id) ?? { id }) });
   for (const { id, topics } of await forGroups(owners, [], read)) reportPendingDeadLetters(id, topics, findings);
 }

@@ -26,7 +26,7 @@ export async function deleteOffsets(group: string, options: DeleteOffsetsOptions
   const selections = options.topic.map(parseTopicSelection);
   await using cluster = await openCluster(options, 'sluice-groups');
   const admin = new Admin(cluster);
-  const { type, members } = (await findGroup(cluster, group)) ?? {};
+  const { type, protocolType, members } = (await findGroup(cluster, group)) ?? {};
   const isShare = type === 'share';
   if (isShare && selections.some(({ partitions }) => partitions !== undefined)) {
     throw new SluiceError(
@@ -45,9 +45,9 @@ export async function deleteOffsets(group: string, options: DeleteOffsetsOptions
     });
   }
   const remove = () => (isShare ? deleteTopicsOf(admin, group, offsets) : admin.deleteGroupOffsets(group, offsets));
-  const plan = await planOffsetDeletion(cluster, { id: group, type, members }, offsets);
+  const plan = await planOffsetDeletion(cluster, { id: group, type, protocolType, members }, offsets);
   const makePlan = async (_: boolean, isRecheck = false) =>
-    isRecheck ? planOffsetDeletion(cluster, { id: group, type, members }, offsets) : plan;
+    isRecheck ? planOffsetDeletion(cluster, { id: group, type, protocolType, members }, offsets) : plan;
   await confirm(options, makePlan, 'terminal', 'warn');
   const outcomes = options.execute ? await remove() : [];
   const failed = new Set(outcomes.filter(({ ok }) => !ok).map((each) => partitionName(each.topic, each.partition)));
