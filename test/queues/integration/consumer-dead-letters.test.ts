@@ -209,6 +209,14 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
     assert.match((await sluice('groups list payments.redrive --json')).stdout, /"lag": 1\b/);
   });
 
+  it('do not make the deletion of groups by pattern fail', async () => {
+    await client.producer().send({ topic: 'trials', value: 'a' });
+    await failAll('test-shipping', 'trials', 'trials-failed');
+    const { code, stdout } = await sluice('groups delete --regex test-.* --yes --json');
+    assert.deepEqual([code, JSON.parse(stdout)], [0, [{ group: 'test-shipping', deleted: true }]]);
+    assert.equal((await admin.groupOffsets('test-shipping.redrive')).length, 1);
+  });
+
   it('are reported again after the offsets of their redrive group were reset', async () => {
     const failOne = async () => {
       await client.producer().send({ topic: 'tolls', value: 'a' });

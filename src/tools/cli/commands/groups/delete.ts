@@ -3,6 +3,7 @@
 import { listAvailableGroups } from '../../../../client/admin/groups.ts';
 import { Admin } from '../../../../client/public/admin/admin.ts';
 import { planGroupDeletion } from '../../../inspect/plans/groups.ts';
+import { redriveOwnerOf } from '../../../inspect/redrive-groups.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
 import { approve, type SafetyOptions } from '../../input/approve.ts';
@@ -17,8 +18,9 @@ export async function deleteGroups(given: readonly string[], options: DeleteGrou
   await using cluster = await openCluster(options, 'sluice-groups');
   let names = given;
   if (options.regex) {
-    const all = reportMissing(await listAvailableGroups(cluster)).map(({ id }) => id);
-    names = selection.require(all, 'GROUP_ID_NOT_FOUND');
+    const listed = reportMissing(await listAvailableGroups(cluster));
+    const own = listed.filter((group) => redriveOwnerOf(group) === undefined).map(({ id }) => id);
+    names = selection.require(own, 'GROUP_ID_NOT_FOUND');
   }
   const makePlan = async (isShown: boolean) => {
     const plan = await planGroupDeletion(cluster, names);

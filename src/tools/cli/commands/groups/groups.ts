@@ -39,7 +39,9 @@ export function addGroupsCommand(program: Command): void {
     .action(lazy(async () => (await import('./describe.ts')).describeGroups));
 
   addRegexOption(
-    addDestroyOptions(command('delete <groups...>', 'delete empty groups and their committed offsets')),
+    addDestroyOptions(
+      command('delete <groups...>', 'delete empty groups and their committed offsets; --regex omits redrive groups'),
+    ),
   ).action(lazy(async () => (await import('./delete.ts')).deleteGroups));
 
   addOffsetCommands(command);
