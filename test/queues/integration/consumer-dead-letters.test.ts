@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
 import { Cluster } from '../../../src/client/cluster/cluster.ts';
+import { countDeadLetters } from '../../../src/client/queue/admin/count-dead-letters.ts';
 import { RedriveProgress } from '../../../src/client/queue/admin/redrive-progress.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { avro, Client } from '../../../src/index.ts';
@@ -215,6 +216,18 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
     const { code, stdout } = await sluice('groups delete --regex test-.* --yes --json');
     assert.deepEqual([code, JSON.parse(stdout)], [0, [{ group: 'test-shipping', deleted: true }]]);
     assert.equal((await admin.groupOffsets('test-shipping.redrive')).length, 1);
+  });
+
+  it('are counted a thousand at a time, with an upper bound until all have been read', async () => {
+    await admin.createTopic({ name: 'flood', partitions: 1 });
+    const letters = Array.from({ length: 1500 }, (_, at) => {
+      const letter = unnamed('flood', 'origin', at);
+      return { ...letter, headers: { ...letter.headers, 'dead-letter-group': at % 2 === 0 ? 'even' : 'odd' } };
+    });
+    await client.producer().sendAll(letters);
+    await using own = new Cluster({ bootstrapServers: cluster.bootstrapServers });
+    assert.deepEqual(await countDeadLetters(own, 'even', 'flood'), { topic: 'flood', pending: 1000, isExact: false });
+    assert.deepEqual(await countDeadLetters(own, 'even', 'flood'), { topic: 'flood', pending: 750, isExact: true });
   });
 
   it('are reported again after the offsets of their redrive group were reset', async () => {
