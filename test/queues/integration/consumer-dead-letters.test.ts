@@ -4,9 +4,11 @@ import { after, describe, it } from 'node:test';
 import { Cluster } from '../../../src/client/cluster/cluster.ts';
 import { countDeadLetters } from '../../../src/client/queue/admin/count-dead-letters.ts';
 import { RedriveProgress } from '../../../src/client/queue/admin/redrive-progress.ts';
+import { jsonLogger } from '../../../src/common/base/logging/logger.ts';
 import { eventually } from '../../../src/common/base/until.test-support.ts';
 import { avro, Client } from '../../../src/index.ts';
 import { startCluster } from '../../../src/testing/index.ts';
+import { RecentWarnings } from '../../../src/testing/recent-warnings.ts';
 import { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 
 const logger = { warn: () => undefined };
@@ -317,6 +319,38 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
     const request = { group: 'shipping', topic: 'failed' };
     await assert.rejects(blind.admin().redriveDeadLetters(request), { remedy: /DescribeConfigs/ });
     assert.equal((await operator.admin().redriveDeadLetters(request)).sent, 1);
+  });
+
+  it("are counted without a denial in the broker's log", async (context) => {
+    const log: string[] = [];
+    context.mock.method(RecentWarnings.prototype, 'createLogger', () => jsonLogger('warn', (line) => log.push(line)));
+    const describing = (group: string) => ({
+      password: 'secret',
+      acls: [
+        { operation: 'describe', resourceType: 'group', resourceName: group },
+        { operation: 'describe', resourceType: 'topic', resourceName: '*' },
+      ],
+    });
+    const users = { admin: 'secret', owner: describing('shipping'), monitor: describing('*') };
+    await using secured = await startCluster({ topics: ['orders'], users });
+    await using root = new Client({ ...secured.clientSettings('admin').sluice, logger });
+    await root.producer().send({ topic: 'orders', value: 'lamp' });
+    await failAll('shipping', 'orders', 'failed', root);
+    const run = (user: string, line: string) => {
+      const environment = {
+        SLUICE_BROKERS: secured.bootstrapServers,
+        SLUICE_SECURITY_PROTOCOL: 'SASL_PLAINTEXT',
+        SLUICE_SASL_MECHANISM: 'SCRAM-SHA-256',
+        SLUICE_SASL_USERNAME: user,
+        SLUICE_SASL_PASSWORD: 'secret',
+      };
+      return command.run(line.split(' '), { environment });
+    };
+    assert.equal((await run('owner', 'groups describe shipping')).code, 0);
+    assert.match((await run('monitor', 'groups describe shipping')).stderr, /up to 1 pending dead letter/);
+    assert.doesNotMatch(log.join(), /Access denied/);
+    await run('owner', 'groups describe other');
+    assert.match(log.join(), /Access denied/);
   });
 
   it('keep their redrive progress when offsets expire, and when empty groups are deleted', async () => {

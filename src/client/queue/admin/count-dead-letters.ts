@@ -3,8 +3,10 @@
  * the records are read. A client that keeps polling reads each record once, until the group's progress changes.
  */
 import { BoundedMap } from '../../../common/base/collections/bounded-map.ts';
-import { SluiceError } from '../../../common/base/errors.ts';
+import { recoverWith, SluiceError } from '../../../common/base/errors.ts';
 import type { Offset } from '../../../common/base/units.ts';
+import { metadata } from '../../../common/protocol/apis/metadata.ts';
+import { Operation } from '../../../common/security/operations.ts';
 import { incompleteResult } from '../../admin/availability.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { readRange } from './dead-letter-log.ts';
@@ -40,6 +42,8 @@ export async function countDeadLetters(cluster: Cluster, group: string, topic: s
   const stop = new AbortController();
   const timer = cluster.dependencies.clock.after(MAX_READ_MS, () => stop.abort());
   let [own, unread, readRecords, readBytes] = [0, 0, 0, 0];
+  const hasPending = results.some(({ start, end, progress }) => progress.countOthers(start, end) > 0);
+  if (hasPending && !(await mayRead(cluster, topic, stop.signal))) stop.abort();
   for (const extent of results) {
     const { partition, start, end, leaderEpoch, progress } = extent;
     const key = [topic, topicId, partition, leaderEpoch, start, progress.version, group].join(' ');
@@ -65,4 +69,13 @@ export async function countDeadLetters(cluster: Cluster, group: string, topic: s
   }
   timer.cancel();
   return { topic, pending: own + unread, isExact: unread === 0 };
+}
+
+/** Brokers log a denied fetch as a warning, which a monitoring user would cause on every poll. */
+async function mayRead(cluster: Cluster, name: string, signal: AbortSignal): Promise<boolean> {
+  const request = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
+  const response = await cluster.call('any', metadata, request, { signal }).catch(recoverWith(undefined));
+  const operations = response?.topics[0]?.topicAuthorizedOperations ?? 0;
+  // Brokers that report the operations always include Describe.
+  return (operations & (1 << Operation.describe)) === 0 || (operations & (1 << Operation.read)) !== 0;
 }

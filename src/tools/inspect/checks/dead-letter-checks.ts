@@ -5,8 +5,7 @@ import { formatCounted } from '../../../common/base/text/quantities.ts';
 import { visibleText } from '../../../common/base/text/visible-text.ts';
 import type { BrokerId } from '../../../common/base/units.ts';
 import { listedGroups } from '../cluster/all-groups.ts';
-import { redriveOwnerOf } from '../redrive-groups.ts';
-import { type PendingDeadLetters, readPendingDeadLetters } from '../views/dead-letters.ts';
+import { type PendingDeadLetters, readPendingDeadLetters, redriveOwnersIn } from '../views/dead-letters.ts';
 import type { Findings } from './findings.ts';
 
 const CHECK = 'pending-dead-letters';
@@ -20,10 +19,12 @@ export async function checkPendingDeadLetters(
   findings: Findings,
 ): Promise<void> {
   const groups = new Map((await listedGroups(cluster, brokers)).map((group) => [group.id, group]));
-  // The name is enough, because only marked offsets count. A consumer that joins a redrive group must not hide them.
-  const owners = [...groups.keys()].flatMap((id) => redriveOwnerOf({ id }) ?? []);
-  const read = async (id: string) => ({ id, topics: await readPendingDeadLetters(cluster, groups.get(id) ?? { id }) });
-  for (const { id, topics } of await forGroups(owners, [], read)) reportPendingDeadLetters(id, topics, findings);
+  const owners = redriveOwnersIn([...groups.values()]);
+  const read = async (id: string) => ({
+    id,
+    topics: await readPendingDeadLetters(cluster, groups.get(id) ?? { id }, owners),
+  });
+  for (const { id, topics } of await forGroups([...owners], [], read)) reportPendingDeadLetters(id, topics, findings);
 }
 
 export function reportPendingDeadLetters(

@@ -15,7 +15,11 @@ import { incidentsOf } from '../../../inspect/checks/incidents.ts';
 import { reportDeletedOffsets } from '../../../inspect/checks/retention-checks.ts';
 import type { StuckPartition } from '../../../inspect/lag/stuck-groups.ts';
 import { redriveWarnings } from '../../../inspect/plans/groups.ts';
-import { type PendingDeadLetters, readPendingDeadLetters } from '../../../inspect/views/dead-letters.ts';
+import {
+  listRedriveOwners,
+  type PendingDeadLetters,
+  readPendingDeadLetters,
+} from '../../../inspect/views/dead-letters.ts';
 import { readGroup, readGroupProgress } from '../../../inspect/views/group.ts';
 import type { ClientOptions } from '../../connection/connection-options.ts';
 import { openCluster } from '../../connection/open-cluster.ts';
@@ -94,6 +98,7 @@ async function printGroups(cluster: Cluster, names: readonly string[], options: 
   const deadLetters = new Map<unknown, PendingDeadLetters[]>();
   const findings = createFindings(options);
   const columns = options.members ? MEMBER_COLUMNS : options.state ? STATE_COLUMNS : OFFSET_COLUMNS;
+  const redriveOwners = columns === OFFSET_COLUMNS ? listRedriveOwners(cluster) : undefined;
   const describe = async (id: string): Promise<Row[]> => {
     const group = await readGroup(cluster, id);
     if (!options.json && group.members.length === 0 && columns !== STATE_COLUMNS) {
@@ -105,7 +110,7 @@ async function printGroups(cluster: Cluster, names: readonly string[], options: 
     if (!options.json) for (const warning of redriveWarnings(group)) printWarning(warning);
     const [own, pending] = await Promise.all([
       groupRows(cluster, group, options, findings),
-      columns === OFFSET_COLUMNS ? readPendingDeadLetters(cluster, group) : [],
+      redriveOwners?.then((owners) => readPendingDeadLetters(cluster, group, owners)) ?? [],
     ]);
     reportPendingDeadLetters(id, pending, findings);
     if (pending.length > 0) deadLetters.set(id, pending);

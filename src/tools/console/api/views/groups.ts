@@ -28,7 +28,7 @@ import { planGroupDeletion, planRecordSkip, planReset } from '../../../inspect/p
 import type { Plan } from '../../../inspect/plans/plan.ts';
 import { withPreviewedOffsets } from '../../../inspect/plans/preview.ts';
 import { redriveOwnerOf } from '../../../inspect/redrive-groups.ts';
-import { readPendingDeadLetters } from '../../../inspect/views/dead-letters.ts';
+import { listRedriveOwners, readPendingDeadLetters } from '../../../inspect/views/dead-letters.ts';
 import { readGroup, readGroupProgress } from '../../../inspect/views/group.ts';
 import type {
   BlockedPartition,
@@ -115,7 +115,7 @@ async function describeGroup({ params, cluster }: ApiRequest): Promise<GroupDeta
   const { id, type, state, coordinator, assignor, members, lastRebalance } = group;
   const [{ stuck, failing = [], stopped = [], ...progress }, deadLetters] = await Promise.all([
     readGroupProgress(cluster, group, { maxTimes: MAX_READ_TIMES }),
-    readPendingDeadLetters(cluster, group),
+    listRedriveOwners(cluster).then((owners) => readPendingDeadLetters(cluster, group, owners)),
   ]);
   const waiting = [...progress.waiting, ...(members.length === 0 ? failing : [])];
   const redriveOf = redriveOwnerOf(group);
