@@ -137,6 +137,17 @@ describe('keeping fewer records in a script', () => {
     await applied('topics alter files --config min.compaction.lag.ms=3d --config delete.retention.ms=12h');
   });
 
+  it('does not claim that segments of unknown size are beyond a size limit', async () => {
+    // Each record is in a segment of its own, of 70 bytes. Brokers report the sizes of the newest 100.
+    const ages = Array.from({ length: 105 }, (_, at) => (105 - at) / 20);
+    await create('hourly', { 'segment.ms': '3600000' }, ages);
+    await commit('hourly', 0);
+    const limit = (bytes: number) => `topics alter hourly --config retention.bytes=${bytes}`;
+    await refused(limit(100 * 70), /are already beyond the new size limit.* needs --yes/);
+    await refused(limit(104 * 70), /may already be beyond the new size limit.* needs --yes/);
+    await applied(limit(105 * 70 - 10));
+  });
+
   it('spares the active segment, unless a maximum compaction lag rolls it', async () => {
     await create('events', {}, [1, 1]);
     await commit('events', 0);

@@ -2,6 +2,7 @@
 import type { Cluster } from '../../../client/cluster/cluster.ts';
 import { type Offset, partitionName } from '../../../common/base/units.ts';
 import type { PartitionOutline } from '../../../common/protocol/apis/sluice-query.ts';
+import { BATCH_HEADER_BYTES } from '../../../common/records/batch.ts';
 import type { GroupSurvey } from '../cluster/all-groups.ts';
 import { readOutlines } from '../cluster/read-outlines.ts';
 import { groupsBehindRetention } from './data-loss.ts';
@@ -35,6 +36,10 @@ const RULES: readonly Rule[] = [
   {
     before: ({ compacts }, facts) => compacts && facts && compactedTo(compacts, facts),
     text: 'can be compacted at once',
+  },
+  {
+    before: (loss, facts) => facts && keptAtLeastFrom(loss, facts.outline),
+    text: 'may already be beyond the new size limit',
   },
 ];
 
@@ -78,16 +83,28 @@ async function readFacts(cluster: Cluster, { topic, layout }: LimitedTopic, loss
   });
 }
 
-/** Retention deletes a segment once the newer ones alone reach the limit. Segments of unknown size count as deletable. */
+/** Retention deletes a segment once the newer ones alone reach the limit. Undefined if the reported sizes do not reach it. */
 function keptFrom(
   limitBytes: number,
   { segmentStarts, segmentBytes, endOffset }: PartitionOutline,
 ): Offset | undefined {
   if (limitBytes === 0) return endOffset;
-  if (segmentBytes.length === 0) return segmentStarts.at(-1);
-  let index = segmentBytes.length - 1;
-  for (let keptBytes = segmentBytes[index]!; keptBytes < limitBytes && index > 0;) keptBytes += segmentBytes[--index]!;
-  return segmentStarts[index];
+  let keptBytes = 0;
+  for (let index = segmentBytes.length - 1; index >= 0; index--) {
+    keptBytes += segmentBytes[index]!;
+    if (keptBytes >= limitBytes) return segmentStarts[index];
+  }
+  return undefined;
+}
+
+/** Counts segments of unknown size as deletable. Brokers report only the newest sizes, and earlier versions report none. */
+function keptAtLeastFrom(
+  { beyondBytes, totalBytes = Infinity }: RetentionLoss,
+  outline: PartitionOutline,
+): Offset | undefined {
+  // No segment with records is smaller than a batch header.
+  if (beyondBytes === undefined || totalBytes - beyondBytes < BATCH_HEADER_BYTES) return undefined;
+  return outline.segmentStarts.at(outline.segmentBytes.length === 0 ? -1 : 0);
 }
 
 function compactedTo(

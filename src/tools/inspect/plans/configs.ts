@@ -233,7 +233,7 @@ async function lossesOf(cluster: Cluster, topics: readonly AffectedTopic[]): Pro
     // The local size of a tiered partition does not reflect its total size.
     const bytes = each.isTiered ? undefined : sizes.get(partitionName(each.topic, each.partition));
     const fits = bytes !== undefined && each.beyondBytes !== undefined && bytes <= each.beyondBytes;
-    if (each.olderThanMs === undefined && !fits) losses.push(each);
+    if (each.olderThanMs === undefined && !fits) losses.push({ ...each, totalBytes: bytes });
   }
   return losses;
 }

@@ -10,7 +10,11 @@ import { readOutlines } from '../cluster/read-outlines.ts';
 import type { EffectLoss } from './config-effects.ts';
 import type { DataLoss } from './data-loss.ts';
 
-export type RetentionLoss = DataLoss & Pick<EffectLoss, 'olderThanMs' | 'beyondBytes' | 'isTierOnly' | 'compacts'>;
+export type RetentionLoss = DataLoss &
+  Pick<EffectLoss, 'olderThanMs' | 'beyondBytes' | 'isTierOnly' | 'compacts'> & {
+    /** The size of the partition, if it is known. */
+    readonly totalBytes?: number | undefined;
+  };
 
 export interface LimitedTopic {
   readonly topic: string;
