@@ -2,7 +2,7 @@
 import type * as Papa from 'papaparse';
 import { SluiceError } from '../errors.ts';
 import { loadPackage } from '../process/load-package.ts';
-import { cellCounts, endsInQuotedCell, MAX_EXAMINED_CHARACTERS, separatorOf } from './csv-separator.ts';
+import { cellCounts, endsInQuotedCell, isWholeRow, MAX_EXAMINED_CHARACTERS, separatorOf } from './csv-separator.ts';
 
 /** A first line that tells Excel the separator. */
 const SEPARATOR_LINE = /^"?sep=([^"]?)"?[,;\t]*$/i;
@@ -25,6 +25,8 @@ export interface CsvRowsOptions {
   readonly limits?: RowLimits;
   /** Overrides what the file suggests. */
   readonly separator?: string | undefined;
+  /** How the user sets `separator`, for error messages. */
+  readonly separatorTerm?: string;
   /** For a file without a header. */
   readonly columnCount?: number | undefined;
   /** Called if several separators fit the file. Throw to reject it. */
@@ -87,7 +89,7 @@ export class CsvRows {
     const { data, errors }: Papa.ParseResult<string[]> = parser.parse(open ? `"${text}` : text, 0, false);
     const cells = data[0] ?? [];
     // The held lines were several rows, so the quote that joined them did not begin a cell.
-    if (data.length > 1) throw malformed('a cell has a stray quote');
+    if (data.length > 1) throw this.#malformedHeldRow('a cell has a stray quote');
     if (text.includes('\r')) checkCarriageReturns(text, cells, open !== undefined);
     if (errors[0]?.code === 'InvalidQuotes') {
       // The quotes of a header may be valid with another separator.
@@ -110,7 +112,8 @@ export class CsvRows {
 
   /** Call it after the last line. Throws BAD_INPUT. */
   end(): void {
-    if (this.isOpen) throw malformed('a quoted cell has no closing quote');
+    const message = 'a quoted cell has no closing quote';
+    if (this.isOpen) throw this.#held === '' ? malformed(message) : this.#malformedHeldRow(message);
   }
 
   /** Joins the lines of a row, as far as they are examined. Returns undefined until then. */
@@ -119,9 +122,22 @@ export class CsvRows {
     const continues =
       this.#options.separator === undefined &&
       row.length < MAX_EXAMINED_CHARACTERS &&
-      endsInQuotedCell(this.#held === '' ? line : `"${line}`);
+      endsInQuotedCell(this.#held === '' ? line : `"${line}`) &&
+      !this.#hasAllColumns(row);
     this.#held = continues ? `${row}\n` : '';
     return continues ? undefined : row;
+  }
+
+  /** In such a row, a quote after another separator is text. */
+  #hasAllColumns(row: string): boolean {
+    const { columnCount } = this.#options;
+    return columnCount !== undefined && isWholeRow(row, columnCount);
+  }
+
+  /** For a quote that may have followed a character that is not the separator. */
+  #malformedHeldRow(message: string): SluiceError {
+    const term = this.#options.separatorTerm;
+    return malformed(message, term && `${QUOTES_REMEDY} If the quote does not begin a cell, set ${term}.`);
   }
 
   /** Returns undefined for a line before the first row. */
@@ -192,6 +208,6 @@ function checkCarriageReturns(text: string, cells: readonly string[], isContinue
   }
 }
 
-function malformed(message: string): SluiceError {
-  return new SluiceError('BAD_INPUT', message, { remedy: QUOTES_REMEDY });
+function malformed(message: string, remedy = QUOTES_REMEDY): SluiceError {
+  return new SluiceError('BAD_INPUT', message, { remedy });
 }

@@ -290,3 +290,21 @@ test('any text either parses or fails with BAD_INPUT', async () => {
   const header = fc.constantFrom('', 'a,b\n', ',b\n', 'a|b\n', 'partition,offset,timestamp,key,value,headers\n');
   await fc.assert(fc.property(header, text, async (start, rest) => void (await read(start + rest))));
 });
+
+test('a quote after another separator is text if the row has all the given columns, or the error names --separator', async () => {
+  const columns = 'id,name,n';
+  for (const [text, name] of [
+    ['1;pipe 1/2,"x;3\n2;b;4\n', 'pipe 1/2,"x'],
+    ['1,a|"b,3\n2,c,4\n', 'a|"b'],
+    ['1;"a, b, c\nd";3\n', 'a, b, c\nd'],
+  ] as const) {
+    assert.deepEqual((await read(text, { columns }))[0], [null, JSON.stringify({ id: '1', name, n: '3' })]);
+  }
+  for (const [text, separator] of [
+    ['name\tsize,"in\n1\t2\n', '\t'],
+    ['id,a|b\n1,he said |"hi\n2,b\n', ','],
+  ] as const) {
+    assert.match(String(await read(text)), /no closing quote.*--separator/);
+    assert.ok((await read(text, { separator })).every(Array.isArray));
+  }
+});

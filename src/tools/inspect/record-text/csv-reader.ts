@@ -90,6 +90,7 @@ class CsvParser {
     this.#csv = new CsvRows({
       limits: inputLimits(),
       separator: options.separator,
+      separatorTerm: options.terms.separator,
       columnCount: givenColumns(options)?.length,
       onAmbiguous: (separators) => {
         const names = separators.map((separator) => JSON.stringify(separator)).join(' or ');
