@@ -234,3 +234,11 @@ it('a broker is not called empty while it has topics that the user may not descr
   await eventually(() => isRefused('cluster unregister 4 --dry-run'));
   await isRefused('cluster drain 4 --execute --watch');
 });
+
+it('a drain plan names the partitions without a leader, and only its execution fails', async () => {
+  const leftBehind = 'theirs-0.* cannot leave broker 4';
+  assert.match(await applied('cluster drain 4'), new RegExp(`warning: .*${leftBehind}`));
+  const { code, stderr } = await site.run('cluster drain 4 --execute');
+  assert.match(stderr, new RegExp(`error: .*${leftBehind}`));
+  assert.equal(code, 1);
+});

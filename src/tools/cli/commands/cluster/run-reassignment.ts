@@ -104,7 +104,10 @@ export async function runReassignment(
   }
   if (!options.execute) {
     if (moves.length + directories.length > 0) printMessage(planMessage(options));
-    if (drainedId !== undefined) await checkNoneLeftBehind(cluster, state, drainedId);
+    if (drainedId === undefined) return;
+    const leftBehind = whyLeftBehind(state, drainedId);
+    if (leftBehind !== undefined) printWarning(`${leftBehind.message}. ${leftBehind.remedy}`);
+    await checkHiddenReplicas(cluster, drainedId);
     return;
   }
   await startReassignments(admin, plan, { throttle, brokers: state.brokers, onOutcomes: reportFailures });
