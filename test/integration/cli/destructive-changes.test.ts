@@ -242,3 +242,9 @@ it('a drain plan names the partitions without a leader, and only its execution f
   assert.match(stderr, new RegExp(`error: .*${leftBehind}`));
   assert.equal(code, 1);
 });
+
+it('unregistering a broker warns a script if hidden replicas cannot be counted', async () => {
+  await applied('acls delete --user operator --cluster --operation all --yes');
+  const { stderr } = await site.run('cluster unregister 4', { user: 'operator' });
+  assert.match(stderr, /warning: It cannot be checked whether broker 4 has replicas of topics .* Keep its disks/);
+});
