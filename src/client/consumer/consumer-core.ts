@@ -156,6 +156,7 @@ export class ConsumerCore<R = ConsumedRecord> implements AsyncIterable<R>, Async
     const mustExist = until === 'end';
     this.#initial = new InitialPartitions(cluster, { groupId: group?.groupId, createTopics, mustExist });
     this.failedWrites = new FailedWrites({
+      log: cluster.log,
       hasRecordInProgress: () => this.#delivery.hasRecordInProgress(),
       stop: (error) => this.#fail(error),
     });

@@ -183,51 +183,21 @@ test('a failure does not stop the consumer if it has a callback, or if no record
   assert.deepEqual([loop.status, world.committed()], ['pending', 2]);
 });
 
-test('no commit passes a rejected output until its record is a dead letter', async () => {
-  const { world, codes, producer, consumer, receive } = setUp();
-  codes['invoices'] = INVALID_RECORD;
-  const handle = ({ value }) => value === 'b' && producer.write(OUTPUT) && producer.flush();
-  const loop = watch(consumer.run(handle, { retries: 4, retryBackoffMs: 10_000, deadLetterTopic: 'audit' }));
-  await receive('a', 'b');
-  await receive();
-  await assert.rejects(consumer.commit(), { code: 'INVALID_RECORD' });
-  assert.deepEqual([loop.status, world.committed()], ['pending', 0]);
-  assert.match(consumer.health().reason, /waiting for the dead letter of a record whose output was rejected/);
-  for (let round = 0; round < 4; round++) await receive();
-  assert.deepEqual([loop.status, world.committed()], ['pending', 2]);
-});
-
 for (const method of ['run', 'runBatches']) {
-  test(`${method} ends if a retry succeeds because the handler has emptied its buffer`, async () => {
-    const { world, codes, producer, consumer, receive } = setUp();
+  test(`${method} neither retries nor commits after flush has rejected, because the handler may have emptied a buffer`, async () => {
+    const { world, codes, warnings, producer, consumer, receive } = setUp();
     codes['invoices'] = INVALID_RECORD;
     const buffer = [OUTPUT];
-    const handle = () => buffer.splice(0).every((record) => producer.write(record)) && producer.flush();
-    const loop = watch(consumer[method](handle, { deadLetterTopic: 'audit' }));
+    let calls = 0;
+    const handle = () => ++calls && buffer.splice(0).every((record) => producer.write(record)) && producer.flush();
+    const loop = watch(consumer[method](handle));
     await receive('a', 'b');
+    await assert.rejects(consumer.commit(), { code: 'INVALID_RECORD' });
     await world.timeOf(consumer.close());
-    assert.deepEqual([loop.status, world.committed()], ['INVALID_RECORD', 0]);
+    assert.deepEqual([loop.status, calls, world.committed()], ['INVALID_RECORD', 1, 0]);
+    assert.match(warnings.join(), /await send instead of write and flush/);
   });
 }
-
-test('a dead letter for another error does not excuse a rejected output', async () => {
-  const { world, codes, producer, consumer, receive } = setUp();
-  codes['invoices'] = INVALID_RECORD;
-  const buffer = [OUTPUT];
-  const handle = () => producer.write(buffer.pop() ?? assert.fail('empty')) && producer.flush();
-  const loop = watch(consumer.run(handle, { retries: 1, deadLetterTopic: 'audit' }));
-  await receive('a');
-  assert.deepEqual([loop.status, world.committed()], ['INVALID_RECORD', 0]);
-});
-
-test('an output topic that refuses every record ends the loop', async () => {
-  const { world, codes, producer, consumer, receive } = setUp();
-  codes['invoices'] = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-  const handle = () => producer.write(OUTPUT) && producer.flush();
-  const loop = watch(consumer.run(handle, { retries: 0, deadLetterTopic: 'audit' }));
-  await receive('a', 'b');
-  assert.deepEqual([loop.status, world.committed()], ['TOPIC_AUTHORIZATION_FAILED', 0]);
-});
 
 for (const writer of [0, 1]) {
   test(`a rejected output of call ${writer} ends the loop if another call runs beside it`, async () => {
@@ -248,7 +218,7 @@ for (const writer of [0, 1]) {
 test('close() commits nothing while a call whose output was rejected hangs', async () => {
   const { world, codes, producer, consumer, receive } = setUp();
   codes['invoices'] = INVALID_RECORD;
-  void consumer.run(({ value }) => value === 'b' && producer.write(OUTPUT) && FOREVER);
+  watch(consumer.run(({ value }) => value === 'b' && producer.write(OUTPUT) && FOREVER));
   await receive('a', 'b');
   await world.timeOf(consumer.close({ timeoutMs: 1000 }));
   assert.equal(world.committed(), 0);

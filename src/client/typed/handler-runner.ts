@@ -241,7 +241,6 @@ class HandlerRunner<K, V, Input> {
     consumer.handled.start(handled, clock.monotonicMs());
     try {
       const outcome = await this.#processor.process(task);
-      consumer.failedWrites.onTaskEnded(handled);
       if (outcome === 'finished') {
         this.#leadLimit?.onFinished(queue, clock.monotonicMs() - (handled.state.busySinceMs ?? handled.state.calledMs));
         consumer.interruptedRetries.onProcessed();
@@ -256,7 +255,6 @@ class HandlerRunner<K, V, Input> {
     } catch (error) {
       consumer.handled.giveUp(handled);
       this.#fail(error);
-      consumer.failedWrites.onTaskEnded(handled);
     }
     // The next record of the key queue starts without passing through the consumer's loop.
     if (queue.waiting.length > 0 && consumer.budget.isSpent()) await consumer.budget.yield();

@@ -5,7 +5,6 @@
 import { SluiceError } from '../../../common/base/errors.ts';
 import { withTimeout } from '../../../common/base/scheduling/waiting.ts';
 import { Contact, type Stall } from '../../base/contact.ts';
-import { describeFailure } from '../../base/describe-failure.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { OffsetToCommit } from '../../cluster/committed-offsets.ts';
 import type { AssignedPartition } from '../assignment/assigned-partition.ts';
@@ -79,19 +78,10 @@ export class OutputBarrier {
       this.#delay.reset();
       return undefined;
     }
-    const cause = this.#findCause(nowMs);
-    if (cause === undefined) return undefined;
-    this.#delay.onDelay(cause);
-    return this.#delay.stall(nowMs, action);
-  }
-
-  #findCause(nowMs: number): SluiceError | undefined {
-    const { failure } = this.#writes;
     const outage = this.#cluster.output.describeOutage(nowMs);
-    if (outage !== undefined) return commitDelayed(`a producer of the same client, which ${outage}`);
-    return (
-      failure && commitDelayed(`the dead letter of a record whose output was rejected: ${describeFailure(failure)}`)
-    );
+    if (outage === undefined) return undefined;
+    this.#delay.onDelay(commitDelayed(outage));
+    return this.#delay.stall(nowMs, action);
   }
 
   async #wait(timeoutMs: number): Promise<SluiceError | undefined> {
@@ -105,8 +95,9 @@ export class OutputBarrier {
   }
 }
 
-function commitDelayed(by: string): SluiceError {
-  return new SluiceError('COMMIT_DELAYED', `automatic commits are waiting for ${by}`, {
+function commitDelayed(outage: string): SluiceError {
+  const message = `automatic commits are waiting for a producer of the same client, which ${outage}`;
+  return new SluiceError('COMMIT_DELAYED', message, {
     retriable: true,
     remedy: "If those records are not this consumer's output, send them with a separate Client.",
   });

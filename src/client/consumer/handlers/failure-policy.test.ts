@@ -10,7 +10,6 @@ const CALL = {
   isRedelivered: false,
   committed: undefined,
   culprit: 'input',
-  isForeignWrite: false,
 } as const;
 const shown = (value: object): string => inspect(value, { breakLength: Infinity });
 
@@ -18,8 +17,6 @@ for (const [call, retries, withTopic, withoutTopic] of [
   [{ usedRetries: 1 }, 2, 'retry', 'retry'],
   [{ usedRetries: 2 }, 2, 'deadLetter', 'stop'],
   [{}, 0, 'deadLetter', 'stop'],
-  [{ isForeignWrite: true, kind: 'permanent' }, 0, 'retry', 'stop'],
-  [{ isForeignWrite: true, usedRetries: 7 }, 2, 'stop', 'stop'],
   [{}, Infinity, 'wait', 'wait'],
   [{ kind: 'transient' }, 0, 'wait', 'wait'],
   [{ kind: 'permanent' }, Infinity, 'deadLetter', 'stop'],

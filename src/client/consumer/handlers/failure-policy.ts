@@ -19,12 +19,7 @@ export interface FailedCall {
   /** Set if the call's transaction has committed its offsets: those of one record in `run`, or of a batch that may be half done. */
   readonly committed: 'record' | 'batch' | undefined;
   readonly culprit: Culprit;
-  /** Whether the error is that of a `write` that another call has made. */
-  readonly isForeignWrite: boolean;
 }
-
-/** How many retries a record gets beyond `retries` while it fails with the error of another call's `write`. */
-const MAX_FOREIGN_RETRIES = 5;
 
 /**
  * - `retry`: call the handler again after a backoff, which uses up a retry
@@ -40,7 +35,7 @@ export type FailureAction = 'retry' | 'wait' | 'split' | 'deadLetter' | 'stopAft
 
 /** A record is dead-lettered only after it has failed on its own, and through its own fault. */
 export function decideAfterFailure(
-  { kind, usedRetries, input, isRedelivered, committed, culprit, isForeignWrite }: FailedCall,
+  { kind, usedRetries, input, isRedelivered, committed, culprit }: FailedCall,
   { retries, hasDeadLetterTopic }: FailurePolicy,
 ): FailureAction {
   const isTransient = kind === 'transient' || (kind === 'unclassified' && retries === Infinity);
@@ -55,7 +50,6 @@ export function decideAfterFailure(
   if (kind === 'unclassified' && input !== 'part' && usedRetries < retries) return 'retry';
   if (input !== 'record') return 'split';
   if (!hasDeadLetterTopic || culprit === 'producer') return 'stop';
-  if (isForeignWrite) return usedRetries < retries + MAX_FOREIGN_RETRIES ? 'retry' : 'stop';
   return culprit === 'timeout' ? 'wait' : 'deadLetter';
 }
 

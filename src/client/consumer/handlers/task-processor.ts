@@ -84,26 +84,19 @@ export class TaskProcessor<Input> {
       }
       const input = task.input();
       const call = this.#tracksCalls ? new HandlerCall(handled, consumer, this.#outer) : undefined;
-      let failure: { readonly error: unknown } | undefined;
-      consumer.failedWrites.onCallStarted(handled);
       try {
         await (call === undefined ? handler(input) : call.run(handler, input));
       } catch (error) {
-        failure = { error };
-      }
-      const isForeignWrite = consumer.failedWrites.onCallEnded(handled, failure);
-      let outcome: Outcome | undefined;
-      if (failure === undefined) {
-        handled.state.onReturned();
-        if (this.scheduler.onSuccess()) this.#reporter.onRecovered(handled);
-        outcome = task.advance() ? await this.#beforeNextRange(task) : 'finished';
-      } else {
-        const { error } = failure;
         handled.state.onFailed(error, redelivery?.takeFailures(handled.delivered));
         // `onError` is not told of an error that the handler has caught.
         if (!call?.hasCaughtAbort) void this.#reporter.onFailure(error, input, handled);
-        outcome = await this.#onFailure(task, error, { call, isForeignWrite });
+        const outcome = await this.#onFailure(task, error, call);
+        if (outcome === undefined) continue;
+        return outcome;
       }
+      handled.state.onReturned();
+      if (this.scheduler.onSuccess()) this.#reporter.onRecovered(handled);
+      const outcome = task.advance() ? await this.#beforeNextRange(task) : 'finished';
       if (outcome !== undefined) return outcome;
     }
   }
@@ -123,18 +116,15 @@ export class TaskProcessor<Input> {
   }
 
   /** Resolves with undefined when the handler is to be called again. */
-  async #onFailure(
-    task: Task<Input>,
-    thrown: unknown,
-    { call, isForeignWrite }: { readonly call: HandlerCall | undefined; readonly isForeignWrite: boolean },
-  ): Promise<Outcome | undefined> {
+  async #onFailure(task: Task<Input>, thrown: unknown, call: HandlerCall | undefined): Promise<Outcome | undefined> {
     const { handled } = task;
-    const { handlerInput } = this.#parts.consumer;
+    const { handlerInput, failedWrites } = this.#parts.consumer;
     if (this.#parts.consumer.handled.isAbandoned) return 'givenUp';
+    // Nothing is committed anymore, so the next run would repeat the output of each retry, and each dead letter.
+    if (failedWrites.failure !== undefined) throw failedWrites.failure;
     const { kind, error } = this.#classify(thrown, call);
     const failed: FailedCall = {
       kind,
-      isForeignWrite,
       input: task.inputKind,
       usedRetries: handled.state.failures.counted,
       isRedelivered: call?.isRedelivered ?? false,
@@ -240,7 +230,6 @@ export class TaskProcessor<Input> {
   async #writeDeadLetter(task: Task<Input>, error: unknown): Promise<void> {
     const writer = this.#deadLetters!;
     await writer.write(task.original(), error);
-    this.#parts.consumer.failedWrites.onDeadLetter(task.handled, error);
     this.#reporter.onDeadLetter(error, task.handled, writer.topic);
     if (this.#tracksCalls) this.#parts.consumer.handlerInput.skipOnRedelivery(task.handled, error);
   }

@@ -7,7 +7,6 @@ import { type Offset, partitionName, type Timestamp, type TopicPartition } from 
 import { retriedHeaders } from '../../../common/records/job-headers.ts';
 import type { RecordView } from '../../../common/records/reader.ts';
 import { aborted } from '../../base/errors.ts';
-import { isRejectedRecord } from '../../base/rejected-record.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { allowRecordsUpTo } from '../../producer/options.ts';
 import { ProducerCore } from '../../producer/producer-core.ts';
@@ -48,6 +47,12 @@ const PRODUCER_OPTIONS = {
   ...allowRecordsUpTo(32 * 2 ** 20),
   createTopics: false,
 } as const;
+const REJECTED_RECORD: ReadonlySet<string> = new Set([
+  'MESSAGE_TOO_LARGE',
+  'RECORD_TOO_LARGE',
+  'RECORD_LIST_TOO_LARGE',
+  'INVALID_RECORD',
+]);
 
 /** What only Sluice's own tools ask for. */
 export interface RedriveGuards {
@@ -246,7 +251,7 @@ class Redrive {
         await this.#producer.send({ topic, partition, timestamp, key, value, headers: sent });
         this.#sent++;
       } catch (error) {
-        if (!isRejectedRecord(error)) throw error;
+        if (!(error instanceof SluiceError && REJECTED_RECORD.has(error.code))) throw error;
         problems.set(record.offset, error.message);
       }
     };
