@@ -220,16 +220,16 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
     assert.equal((await admin.groupOffsets('test-shipping.redrive')).length, 1);
   });
 
-  it('are counted a thousand at a time, with an upper bound until all have been read', async () => {
+  it('are not reported for a group that only shares their topic', async () => {
     await admin.createTopic({ name: 'flood', partitions: 1 });
-    const letters = Array.from({ length: 1500 }, (_, at) => {
+    const letters = Array.from({ length: 15_000 }, (_, at) => {
       const letter = unnamed('flood', 'origin', at);
-      return { ...letter, headers: { ...letter.headers, 'dead-letter-group': at % 2 === 0 ? 'even' : 'odd' } };
+      return { ...letter, headers: { ...letter.headers, 'dead-letter-group': 'noisy' } };
     });
     await client.producer().sendAll(letters);
     await using own = new Cluster({ bootstrapServers: cluster.bootstrapServers });
-    assert.deepEqual(await countDeadLetters(own, 'even', 'flood'), { topic: 'flood', pending: 1000, isExact: false });
-    assert.deepEqual(await countDeadLetters(own, 'even', 'flood'), { topic: 'flood', pending: 750, isExact: true });
+    assert.deepEqual(await countDeadLetters(own, 'quiet', 'flood'), { topic: 'flood', pending: 0, isExact: true });
+    assert.deepEqual(await countDeadLetters(own, 'noisy', 'flood'), { topic: 'flood', pending: 15_000, isExact: true });
   });
 
   it('are reported again after the offsets of their redrive group were reset', async () => {

@@ -26,9 +26,9 @@ interface Counted {
   readonly count: number;
 }
 
-/** Small, because lists and `doctor` count for every group, and after an outage each may have many dead letters. */
-const MAX_READ_RECORDS = 1000;
-const MAX_READ_BYTES = 4 * 2 ** 20;
+const MAX_READ_BYTES = 16 * 2 ** 20;
+/** Stands for the headers, so that small records reach the limit too. */
+const RECORD_OVERHEAD_BYTES = 500;
 const MAX_READ_MS = 10_000;
 const MAX_REMEMBERED_PARTITIONS = 2000;
 
@@ -41,7 +41,7 @@ export async function countDeadLetters(cluster: Cluster, group: string, topic: s
   const remembered = countedByCluster.getOrInsertComputed(cluster, () => new BoundedMap(MAX_REMEMBERED_PARTITIONS));
   const stop = new AbortController();
   const timer = cluster.dependencies.clock.after(MAX_READ_MS, () => stop.abort());
-  let [own, unread, readRecords, readBytes] = [0, 0, 0, 0];
+  let [own, unread, readBytes] = [0, 0, 0];
   const hasPending = results.some(({ start, end, progress }) => progress.countOthers(start, end) > 0);
   if (hasPending && !(await mayRead(cluster, topic, stop.signal))) stop.abort();
   for (const extent of results) {
@@ -53,8 +53,8 @@ export async function countDeadLetters(cluster: Cluster, group: string, topic: s
         for await (const record of readRange(cluster, { ...extent, start: next }, stop.signal)) {
           if (!progress.has(record.offset) && readDeadLetter(record, group)?.letter.group === group) count++;
           next = record.offset + 1;
-          readBytes += (record.key?.length ?? 0) + (record.value?.length ?? 0);
-          if (++readRecords >= MAX_READ_RECORDS || readBytes > MAX_READ_BYTES) stop.abort();
+          readBytes += (record.key?.length ?? 0) + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES;
+          if (readBytes > MAX_READ_BYTES) stop.abort();
           if (stop.signal.aborted) break;
         }
         if (!stop.signal.aborted) next = end;
