@@ -2,7 +2,7 @@
 import type * as Papa from 'papaparse';
 import { SluiceError } from '../errors.ts';
 import { loadPackage } from '../process/load-package.ts';
-import { cellCounts, endsInQuotedCell, isWholeRow, MAX_EXAMINED_CHARACTERS, separatorOf } from './csv-separator.ts';
+import { cellCounts, endsInQuotedCell, MAX_EXAMINED_CHARACTERS, separatorOf } from './csv-separator.ts';
 
 /** A first line that tells Excel the separator. */
 const SEPARATOR_LINE = /^"?sep=([^"]?)"?[,;\t]*$/i;
@@ -122,16 +122,9 @@ export class CsvRows {
     const continues =
       this.#options.separator === undefined &&
       row.length < MAX_EXAMINED_CHARACTERS &&
-      endsInQuotedCell(this.#held === '' ? line : `"${line}`) &&
-      !this.#hasAllColumns(row);
+      endsInQuotedCell(this.#held === '' ? line : `"${line}`);
     this.#held = continues ? `${row}\n` : '';
     return continues ? undefined : row;
-  }
-
-  /** In such a row, a quote after another separator is text. */
-  #hasAllColumns(row: string): boolean {
-    const { columnCount } = this.#options;
-    return columnCount !== undefined && isWholeRow(row, columnCount);
   }
 
   /** For a quote that may have followed a character that is not the separator. */

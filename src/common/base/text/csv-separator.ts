@@ -31,11 +31,3 @@ export function endsInQuotedCell(line: string): boolean {
   const last = line.match(QUOTED_CELLS)?.at(-1) ?? '';
   return last.split('"').length % 2 === 0;
 }
-
-/** Whether the line's most frequent separator splits it into that many cells, and leaves none of them open. */
-export function isWholeRow(line: string, cellCount: number): boolean {
-  const separator = separatorOf(line.replace(QUOTED_CELLS, '')) ?? ',';
-  const closedCells = new RegExp(`(?<=^|${RegExp.escape(separator)})(?:"[^"]*")+`, 'g');
-  const cells = line.replace(closedCells, '').split(separator);
-  return cells.length === cellCount && !cells.some((cell) => cell.startsWith('"'));
-}

@@ -291,15 +291,16 @@ test('any text either parses or fails with BAD_INPUT', async () => {
   await fc.assert(fc.property(header, text, async (start, rest) => void (await read(start + rest))));
 });
 
-test('a quote after another separator is text if the row has all the given columns, or the error names --separator', async () => {
-  const columns = 'id,name,n';
-  for (const [text, name] of [
-    ['1;pipe 1/2,"x;3\n2;b;4\n', 'pipe 1/2,"x'],
-    ['1,a|"b,3\n2,c,4\n', 'a|"b'],
-    ['1;"a, b, c\nd";3\n', 'a, b, c\nd'],
-  ] as const) {
-    assert.deepEqual((await read(text, { columns }))[0], [null, JSON.stringify({ id: '1', name, n: '3' })]);
-  }
+test('a multiline first row is not split at a separator that its first line happens to fit', async () => {
+  const text = '12 High St, Leeds, UK\t"Ring twice\nLeave at door, porch, or shed"\t3\n4 Mill Rd, York, UK\tnone\t1\n';
+  const columns = 'address,note,qty';
+  const row = { address: '12 High St, Leeds, UK', note: 'Ring twice\nLeave at door, porch, or shed', qty: '3' };
+  assert.doesNotMatch(String(await read(text, { columns })), /"address":"12 High St"/);
+  assert.deepEqual((await read(text, { columns, separator: '\t' }))[0], [null, JSON.stringify(row)]);
+});
+
+test('the error for a quote after another separator names --separator', async () => {
+  assert.match(String(await read('1;pipe 1/2,"x;3\n2;b;4\n', { columns: 'id,name,n' })), /--separator/);
   for (const [text, separator] of [
     ['name\tsize,"in\n1\t2\n', '\t'],
     ['id,a|b\n1,he said |"hi\n2,b\n', ','],
