@@ -232,6 +232,19 @@ describe("a consumer's dead letters", { timeout: 60_000 }, () => {
     assert.deepEqual(await countDeadLetters(own, 'noisy', 'flood'), { topic: 'flood', pending: 15_000, isExact: true });
   });
 
+  it("exclude a queue's, which count for a queue that was restored under a new name", async () => {
+    await admin.createQueue('mail2', { partitions: 1 });
+    const topic = (await admin.describeQueue('mail2')).deadLetterTopic!;
+    const fields = { topic: 'mail', partition: 0, offset: 0, group: 'mail' };
+    const headers = Object.entries(fields).map(([name, value]) => ({ key: `__dlq.errors.${name}`, value: `${value}` }));
+    await client.producer().send({ topic, value: 'a', headers });
+    const { dead, notes } = await admin.describeQueue('mail2');
+    assert.equal(dead, 1);
+    assert.match(String(notes), /may include/);
+    await using own = new Cluster({ bootstrapServers: cluster.bootstrapServers });
+    assert.deepEqual(await countDeadLetters(own, 'reader', topic), { topic, pending: 0, isExact: true });
+  });
+
   it('are reported again after the offsets of their redrive group were reset', async () => {
     const failOne = async () => {
       await client.producer().send({ topic: 'tolls', value: 'a' });

@@ -11,12 +11,12 @@ import { incompleteResult } from '../../admin/availability.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { readRange } from './dead-letter-log.ts';
 import { extentsOf } from './dead-letters.ts';
-import { readDeadLetter } from './found-dead-letter.ts';
+import { isOfQueue, readDeadLetter } from './found-dead-letter.ts';
 
 export interface DeadLetterCount {
   readonly topic: string;
   readonly pending: number;
-  /** False if `pending` is an upper bound, because the user may not read the topic or one call could not read enough of it. */
+  /** False if `pending` is an upper bound, because it includes unread records or dead letters under another queue's name. */
   readonly isExact: boolean;
 }
 
@@ -24,6 +24,8 @@ export interface DeadLetterCount {
 interface Counted {
   readonly next: Offset;
   readonly count: number;
+  /** Those under another queue's name, which are a queue's own if it was restored under a new name. */
+  readonly ofOtherQueues: number;
 }
 
 const MAX_READ_BYTES = 16 * 2 ** 20;
@@ -35,23 +37,31 @@ const MAX_REMEMBERED_PARTITIONS = 2000;
 const countedByCluster = new WeakMap<Cluster, BoundedMap<string, Counted>>();
 
 /** Rejects if a partition is unavailable. */
-export async function countDeadLetters(cluster: Cluster, group: string, topic: string): Promise<DeadLetterCount> {
+export async function countDeadLetters(
+  cluster: Cluster,
+  group: string,
+  topic: string,
+  { isQueue = false } = {},
+): Promise<DeadLetterCount> {
   const { topicId, results, unavailable } = await extentsOf(cluster, group, topic);
   if (unavailable.length > 0) throw incompleteResult(unavailable);
   const remembered = countedByCluster.getOrInsertComputed(cluster, () => new BoundedMap(MAX_REMEMBERED_PARTITIONS));
   const stop = new AbortController();
   const timer = cluster.dependencies.clock.after(MAX_READ_MS, () => stop.abort());
-  let [own, unread, readBytes] = [0, 0, 0];
+  let [own, uncertain, readBytes] = [0, 0, 0];
   const hasPending = results.some(({ start, end, progress }) => progress.countOthers(start, end) > 0);
   if (hasPending && !(await mayRead(cluster, topic, stop.signal))) stop.abort();
   for (const extent of results) {
     const { partition, start, end, leaderEpoch, progress } = extent;
     const key = [topic, topicId, partition, leaderEpoch, start, progress.version, group].join(' ');
-    let { next, count } = remembered.get(key) ?? { next: Math.max(start, progress.nextOffset), count: 0 };
+    const first = Math.max(start, progress.nextOffset);
+    let { next, count, ofOtherQueues } = remembered.get(key) ?? { next: first, count: 0, ofOtherQueues: 0 };
     if (progress.countOthers(next, end) > 0 && !stop.signal.aborted) {
       try {
         for await (const record of readRange(cluster, { ...extent, start: next }, stop.signal)) {
-          if (!progress.has(record.offset) && readDeadLetter(record, group)?.letter.group === group) count++;
+          const found = progress.has(record.offset) ? undefined : readDeadLetter(record, group);
+          if (found?.letter.group === group) count++;
+          else if (found !== undefined && isOfQueue(found)) ofOtherQueues++;
           next = record.offset + 1;
           readBytes += (record.key?.length ?? 0) + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES;
           if (readBytes > MAX_READ_BYTES) stop.abort();
@@ -62,13 +72,13 @@ export async function countDeadLetters(cluster: Cluster, group: string, topic: s
         if (!(error instanceof SluiceError)) throw error;
         stop.abort();
       }
-      remembered.set(key, { next, count });
+      remembered.set(key, { next, count, ofOtherQueues });
     }
     own += count;
-    unread += progress.countOthers(next, end);
+    uncertain += progress.countOthers(next, end) + (isQueue ? ofOtherQueues : 0);
   }
   timer.cancel();
-  return { topic, pending: own + unread, isExact: unread === 0 };
+  return { topic, pending: own + uncertain, isExact: uncertain === 0 };
 }
 
 /** Brokers log a denied fetch as a warning, which a monitoring user would cause on every poll. */

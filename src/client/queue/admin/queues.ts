@@ -103,7 +103,7 @@ const MAX_FAILURES = 20;
 const KAFKA_NOTE =
   'Apache Kafka reports only the number of unfinished jobs. The other counts require Sluice partition leaders.';
 const DEAD_BOUND_NOTE =
-  'The dead count may include dead letters of other groups, because not all of them could be read.';
+  'The dead count may include dead letters of other groups, because some are unread or name another queue.';
 const INEXACT_NOTE = 'The waiting count may include delayed jobs until the leader has read the entire backlog.';
 
 /** Rejects with GROUP_ID_NOT_FOUND, UNSUPPORTED_GROUP_TYPE, or COORDINATOR_NOT_AVAILABLE during an outage. */
@@ -231,7 +231,7 @@ async function readSettings(cluster: Cluster, id: string): Promise<Settings & { 
       ? [`Jobs that reach the delivery limit are kept in ${topic}, but rejected jobs are dropped.`]
       : [];
     if (found?.isMissing) return { ...settings, notes };
-    const { pending, isExact } = await countDeadLetters(cluster, id, topic);
+    const { pending, isExact } = await countDeadLetters(cluster, id, topic, { isQueue: true });
     return { ...settings, deadLetterTopic: topic, dead: pending, notes: isExact ? notes : [...notes, DEAD_BOUND_NOTE] };
   } catch (error) {
     if (!(error instanceof SluiceError)) throw error;
