@@ -70,6 +70,8 @@ describe('dead letters in a browser', { skip: skipReason }, () => {
       deadLetterTopic: 'failed',
       onError: () => undefined,
     });
+    // A redrive needs the group's offsets, which this commits.
+    await consumer.close();
     const count = async () => (await broker.records('orders')).length;
 
     await page.open(served, '/topics/failed/dead-letters?group=shipping');
