@@ -4,6 +4,7 @@ import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { string } from '../../../src/client/base/serializers.ts';
 import type { Client } from '../../../src/client/public/client.ts';
+import { poll } from '../../../src/common/base/until.test-support.ts';
 import type { SluiceCommand } from '../../harness/sluice/sluice-command.ts';
 import { waitFor } from '../wait-for.ts';
 
@@ -87,7 +88,14 @@ async function readAll(
     '--format',
     '%k=%v\\n',
   ];
-  const lines = (await command.output(consume)).split('\n').filter(Boolean);
+  // The transaction of a killed instance stays open until it times out, and hides the records after it.
+  const { code, stdout, stderr } = await poll(
+    () => command.run(consume),
+    (result) => !result.stderr.includes('open transaction'),
+    { pauseMs: POLL_MS },
+  );
+  assert.equal(code, 0, stderr);
+  const lines = stdout.split('\n').filter(Boolean);
   return lines.map((line) => {
     const at = line.indexOf('=');
     return { key: line.slice(0, at), value: line.slice(at + 1) };
