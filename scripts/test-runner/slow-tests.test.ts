@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { projectRoot } from '../../test/harness/system/paths.ts';
-import { DURATIONS, expectedSeconds, FILES_AT_ONCE, longestFirst, nameOf, slowFiles } from './slow-tests.ts';
+import { DURATIONS, expectedSeconds, FILES_AT_ONCE, longestFirst, nameOf, timedNames } from './slow-tests.ts';
 import { ALONE, CORE } from './test-lists.ts';
 import { selectTests } from './test-selection.ts';
 
@@ -19,7 +19,7 @@ test('the core files fit in the time budget of .ci/run', () => {
 });
 
 test('every entry in ALONE, CORE and DURATIONS refers to an existing slow test file', () => {
-  const names = slowFiles().map(nameOf);
+  const names = timedNames();
   assert.deepEqual(
     [...ALONE.map(nameOf), ...CORE.map(nameOf), ...Object.keys(DURATIONS)].filter((name) => !names.includes(name)),
     [],

@@ -40,6 +40,12 @@ export function slowFiles(): string[] {
   return selectTests({ include: SLOW_SUITES, root: projectRoot }).map(({ path }) => path);
 }
 
+/** The names of the files that have a duration, which sets their time limit. */
+export function timedNames(): string[] {
+  const include: SuiteName[] = [...SLOW_SUITES, 'ecosystem', 'deploy', 'install'];
+  return selectTests({ include, root: projectRoot }).map(({ path }) => nameOf(path));
+}
+
 export function expectedSeconds(path: string): number {
   return DURATIONS[nameOf(path)] ?? NEW_FILE_SECONDS;
 }
