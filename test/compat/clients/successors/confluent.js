@@ -33,8 +33,13 @@ export async function connect({ brokers, replicas, caFile, username, password })
     describedProtocols: ['classic', 'consumer'],
     memberCount: async (groupId) => (await admin.describeGroups([groupId], { timeout })).groups[0].members.length,
     async committed(groupId, topic) {
-      const [found] = await admin.fetchOffsets({ groupId, topics: [topic], requireStableOffsets: true, timeout });
-      return (found?.partitions ?? []).reduce((sum, { offset }) => sum + Math.max(0, Number(offset)), 0);
+      for (;;) {
+        const [found] = await admin.fetchOffsets({ groupId, topics: [topic], requireStableOffsets: true, timeout });
+        const partitions = found?.partitions ?? [];
+        // The admin client does not retry while a transaction's markers are being written.
+        if (!partitions.some(({ error }) => error?.code === ErrorCodes.ERR_UNSTABLE_OFFSET_COMMIT))
+          return partitions.reduce((sum, { offset }) => sum + Math.max(0, Number(offset)), 0);
+      }
     },
     deleteRecords: (topic, partition, offset) =>
       admin.deleteTopicRecords({ topic, partitions: [{ partition, offset: String(offset) }], timeout }),
