@@ -7,6 +7,8 @@ import { fillFile } from './fill-file.ts';
 
 export type PathCall = { readonly path: string } & (
   | { readonly kind: 'create' | 'makeDirectory' | 'remove' | 'removeTree' | 'syncDirectory' | 'volume' }
+  /** Does nothing. */
+  | { readonly kind: 'ping' }
   | { readonly kind: 'rename'; readonly to: string }
   | { readonly kind: 'setModified'; readonly timeMs: number }
   | { readonly kind: 'replace'; readonly bytes: Uint8Array; readonly mode: number | undefined }
@@ -54,6 +56,8 @@ export function enabledWhen(threads: FileThreads, isEnabled: () => boolean): Fil
 
 export function performCall(call: FileCall, fileSystem: FileSystem): unknown {
   switch (call.kind) {
+    case 'ping':
+      return undefined;
     case 'create':
       return fileSystem.open(call.path).close();
     case 'rename':

@@ -22,6 +22,7 @@ const MAX_QUEUED_OVER_BUDGET_MS = 500;
 /** About the time that a worker needs to start. */
 const START_INTERVAL_MS = 50;
 const IDLE_MS = 60_000;
+const PING: FileCall = { kind: 'ping', path: '' };
 
 type OnDone = (result: CallResult) => void;
 
@@ -124,6 +125,10 @@ class Workers {
     return this.#idle.length > 0;
   }
 
+  get isUnused(): boolean {
+    return this.#sweep === undefined;
+  }
+
   start(call: FileCall, onDone: OnDone): RunningCall {
     const worker = this.#idle.pop() ?? new FileWorker();
     this.#sweep ??= setInterval(() => this.#closeUnused(), IDLE_MS).unref();
@@ -152,8 +157,11 @@ class WorkerFileThreads implements FileThreads {
   #timer: NodeJS.Timeout | undefined;
   #nextStartMs = 0;
   #runningCalls = 0;
+  #startingWorkers = 0;
 
   start(call: FileCall, onDone: OnDone): RunningCall {
+    // A write is followed by an fsync. Starting their workers one after the other could make a busy follower look hung.
+    if (this.#background.isUnused) this.#addWorker();
     return this.#awaited.start(call, onDone);
   }
 
@@ -171,22 +179,38 @@ class WorkerFileThreads implements FileThreads {
   }
 
   #dispatch(): void {
-    clearTimeout(this.#timer);
-    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
-      if (!this.#background.hasIdle) {
-        const nowMs = performance.now();
-        const queuedMs = this.#runningCalls < memoryLimits().fileThreads ? MAX_QUEUED_MS : MAX_QUEUED_OVER_BUDGET_MS;
-        const delayMs = Math.max(next.sinceMs + queuedMs, this.#nextStartMs) - nowMs;
-        if (delayMs > 0) {
-          this.#timer = setTimeout(() => this.#dispatch(), delayMs);
-          return;
-        }
-        this.#nextStartMs = nowMs + START_INTERVAL_MS;
-      }
-      this.#queue.shift();
+    while (this.#queue.length > 0 && this.#background.hasIdle) {
+      const { call, onDone } = this.#queue.shift()!;
       this.#runningCalls++;
-      this.#background.start(next.call, next.onDone);
+      this.#background.start(call, onDone);
     }
+    this.#growForQueue();
+  }
+
+  /** The calls stay in the queue, because on a busy machine a running worker becomes free long before a new one has started. */
+  #growForQueue(): void {
+    clearTimeout(this.#timer);
+    while (this.#queue.length > this.#startingWorkers) {
+      const nowMs = performance.now();
+      const isInBudget = this.#runningCalls + this.#startingWorkers < memoryLimits().fileThreads;
+      const dueMs =
+        this.#queue[this.#startingWorkers]!.sinceMs + (isInBudget ? MAX_QUEUED_MS : MAX_QUEUED_OVER_BUDGET_MS);
+      const delayMs = Math.max(dueMs, this.#nextStartMs) - nowMs;
+      if (delayMs > 0) {
+        this.#timer = setTimeout(() => this.#dispatch(), delayMs);
+        return;
+      }
+      this.#addWorker();
+    }
+  }
+
+  #addWorker(): void {
+    this.#nextStartMs = performance.now() + START_INTERVAL_MS;
+    this.#startingWorkers++;
+    this.#background.start(PING, () => {
+      this.#startingWorkers--;
+      this.#dispatch();
+    });
   }
 }
 
