@@ -10,7 +10,7 @@ import { makeTemporaryDirectory } from '../../src/server/system/files/temporary-
 import { projectRoot } from '../harness/system/paths.ts';
 import { runProgram, runSuccessfully } from '../harness/system/program.ts';
 import { findRuntime, RUNTIME_VERSIONS } from '../harness/system/runtimes.ts';
-import { armNode, copyManifest, dependenciesFor, type Target, windowsNode } from './systems.ts';
+import { armNode, copyManifest, dependenciesFor, type Target, windowsNode, windowsNpm } from './systems.ts';
 
 const TOUR_TIMEOUT_MS = 900_000;
 const OTHER_USER = 65_534;
@@ -56,9 +56,10 @@ describe('the installed package', { timeout: 2 * TOUR_TIMEOUT_MS }, () => {
   test('works with Node for Windows under Wine', async (context) => {
     const app = await install('windows');
     copyFileSync(await windowsNode(), join(app, 'node.exe'));
+    const programs = [dirname(await windowsNode()), await windowsNpm()];
     const environment = {
       WINEPREFIX: join(home, 'wine'),
-      WINEPATH: `Z:${dirname(await windowsNode()).replaceAll('/', '\\')}`,
+      WINEPATH: programs.map((path) => `Z:${path.replaceAll('/', '\\')}`).join(';'),
       npm_config_update_notifier: 'false',
       WINEDEBUG: '-all',
       WINEDLLOVERRIDES: 'mscoree,mshtml,winemenubuilder.exe=',
