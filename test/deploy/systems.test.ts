@@ -1,6 +1,6 @@
 /**
- * The packed package runs `systems-tour.mjs` on other systems and runtimes. A missing emulator fails its test. Node 26 does not
- * start under Wine 8, the version in Debian 12.
+ * The packed package runs `systems-tour.mjs` on other systems and runtimes. A missing emulator fails its test. Node 26 runs under
+ * Wine 10, but does not start under Wine 8, the version in Debian 12.
  */
 import assert from 'node:assert/strict';
 import { chmodSync, copyFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
