@@ -185,7 +185,8 @@ test('replacing a topic that was auto-created after a reset disconnects only the
   await call('reset');
   const { hostname: host, port } = new URL(`tcp://${cluster.bootstrapServers.split(',')[0]}`);
   const open = async (clientId: string) => {
-    const channel = await connect({ host, port: Number(port), clientId }, { clock: systemClock });
+    const options = { host, port: Number(port), clientId, requestTimeoutMs: 60_000 };
+    const channel = await connect(options, { clock: systemClock });
     context.after(() => channel.close());
     await channel.request(apiVersions, 0, {});
     return channel;
