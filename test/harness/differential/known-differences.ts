@@ -10,7 +10,14 @@ export interface FoundDifference extends Difference {
 }
 
 export type Area =
-  'All APIs' | 'Topics' | 'Configs' | 'Produce' | 'Fetch and ListOffsets' | 'Share groups' | 'Transactions';
+  | 'All APIs'
+  | 'Topics'
+  | 'Configs'
+  | 'Produce'
+  | 'Fetch and ListOffsets'
+  | 'Share groups'
+  | 'Streams groups'
+  | 'Transactions';
 
 export interface KnownDifference {
   /** The section of docs/internals/responses.md. */
@@ -236,6 +243,14 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     path: /^responses\.[ab]-topic\.topicId$/,
     sluice: /no id/,
     needsAcls: true,
+  },
+  {
+    area: 'Streams groups',
+    description:
+      'A heartbeat that reports tasks is answered with the assignment, because an earlier response may have been lost. Kafka does the same from 4.4.1 (KAFKA-21255).',
+    request: /^(the previous epoch|revoked): StreamsGroupHeartbeat/,
+    path: /^(active|standby|warmup)Tasks$/,
+    kafka: /^null$/,
   },
 ];
 

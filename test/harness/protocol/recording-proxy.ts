@@ -1,6 +1,6 @@
 /**
  * A TCP proxy that records all frames between clients and a broker, each with the API and version from the request header.
- * It forwards all bytes unchanged.
+ * It forwards them unchanged, and can drop responses.
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
@@ -22,26 +22,30 @@ export interface RecordingProxy {
 export interface ProxyOptions {
   readonly port: number;
   readonly brokerPort: number;
+  /** Selects the responses that the client never gets. The connection stays open. */
+  readonly drops?: (response: RecordedFrame) => boolean;
 }
 
-export function startRecordingProxy({ port, brokerPort }: ProxyOptions): Promise<RecordingProxy> {
+export function startRecordingProxy({ port, brokerPort, drops }: ProxyOptions): Promise<RecordingProxy> {
   let recorded: RecordedFrame[] = [];
   const sockets = new Set<Socket>();
   const server = createServer((client) => {
     const broker = connect({ port: brokerPort, host: '127.0.0.1' });
     /** The requests of this connection by correlation id. */
     const requestApis = new Map<number, { apiKey: number; apiVersion: number }>();
-    const requests = frameSplitter((bytes) => {
+    forward(client, broker, (bytes) => {
       const api = { apiKey: bytes.readInt16BE(0), apiVersion: bytes.readInt16BE(2) };
       requestApis.set(bytes.readInt32BE(4), api);
       recorded.push({ ...api, direction: 'request', bytes });
+      return true;
     });
-    const responses = frameSplitter((bytes) => {
+    forward(broker, client, (bytes) => {
       const api = requestApis.get(bytes.readInt32BE(0));
-      if (api !== undefined) recorded.push({ ...api, direction: 'response', bytes });
+      if (api === undefined) return true;
+      const response: RecordedFrame = { ...api, direction: 'response', bytes };
+      recorded.push(response);
+      return drops?.(response) !== true;
     });
-    forward(client, broker, requests);
-    forward(broker, client, responses);
     for (const socket of [client, broker]) {
       sockets.add(socket);
       socket.on('close', () => sockets.delete(socket));
@@ -63,28 +67,21 @@ export function startRecordingProxy({ port, brokerPort }: ProxyOptions): Promise
   });
 }
 
-function forward(from: Socket, to: Socket, observe: (chunk: Buffer) => void): void {
+/** `passes` sees each frame, without its size field, before it is forwarded. */
+function forward(from: Socket, to: Socket, passes: (bytes: Buffer) => boolean): void {
+  let pending: Buffer = Buffer.alloc(0);
   from.on('data', (chunk: Buffer) => {
-    // The frame is recorded before it is forwarded, so that its response cannot be recorded first.
-    observe(chunk);
-    to.write(chunk);
+    pending = Buffer.concat([pending, chunk]);
+    while (pending.length >= 4) {
+      const end = 4 + pending.readInt32BE(0);
+      if (pending.length < end) return;
+      if (passes(pending.subarray(4, end))) to.write(pending.subarray(0, end));
+      pending = pending.subarray(end);
+    }
   });
   from.on('end', () => to.end());
   // If one side resets its connection, the other one is closed too.
   from.on('error', () => to.destroy());
-}
-
-function frameSplitter(onFrame: (bytes: Buffer) => void): (chunk: Buffer) => void {
-  let pending: Buffer = Buffer.alloc(0);
-  return (chunk) => {
-    pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
-    while (pending.length >= 4) {
-      const end = 4 + pending.readInt32BE(0);
-      if (pending.length < end) return;
-      onFrame(Buffer.from(pending.subarray(4, end)));
-      pending = pending.subarray(end);
-    }
-  };
 }
 
 function closeServer(server: Server, sockets: ReadonlySet<Socket>): Promise<void> {

@@ -1,6 +1,6 @@
 /**
  * The state of a group whose assignment the broker computes: members, epochs, subscriptions and the target assignment.
- * Only replayed records change it, except for `metadataStale`.
+ * Only replayed records change it, except for `metadataStale` and the members' connections.
  *
  * The group epoch increases when members, subscriptions or topics change. The target assignment follows the group
  * epoch, and each member follows the target assignment with its heartbeats.
@@ -9,6 +9,7 @@ import type { Timestamp } from '../../../../common/base/units.ts';
 import { ErrorCode } from '../../../../common/protocol/error-codes.ts';
 import type { CoordinatorRecord, RecordKind } from '../../runtime/record-kind.ts';
 import type { CommitDecision, Group, OffsetCommitter } from '../group.ts';
+import type { MemberConnection } from '../member-connection.ts';
 import { isReconciled, type ModernMember } from './member.ts';
 import { Subscriptions } from './subscriptions.ts';
 
@@ -49,6 +50,8 @@ export abstract class ModernGroup<Member extends ModernMember, Target> implement
   readonly #members = new Map<string, Member>();
   readonly #staticMembers = new Map<string, string>();
   readonly #targets = new Map<string, Target>();
+  /** The connection of each member's latest heartbeat. Not stored. */
+  readonly #connections = new Map<string, MemberConnection | undefined>();
 
   constructor(groupId: string) {
     this.groupId = groupId;
@@ -96,6 +99,17 @@ export abstract class ModernGroup<Member extends ModernMember, Target> implement
   /** The target assignment of a member, or of the static member that it replaces. */
   targetOf({ memberId, instanceId }: Member): Target {
     return this.#targets.get(this.staticMember(instanceId)?.memberId ?? memberId) ?? this.emptyTarget;
+  }
+
+  /**
+   * Records the connection of a heartbeat, and returns whether the member's previous heartbeat used another one. If so,
+   * that response may have been lost, and the member needs its assignment again. Kafka relies on the member to ask for
+   * it with a full request, which librdkafka does not send after a timeout.
+   */
+  noteConnection(memberId: string, connection: MemberConnection | undefined): { readonly hasReconnected: boolean } {
+    const hasReconnected = this.#connections.get(memberId) !== connection;
+    this.#connections.set(memberId, connection);
+    return { hasReconnected };
   }
 
   /** A copy of the subscriptions after members have left or changed. `added` is a new or changed member. */
@@ -183,6 +197,7 @@ export abstract class ModernGroup<Member extends ModernMember, Target> implement
       return;
     }
     this.#members.delete(memberId);
+    this.#connections.delete(memberId);
     const instanceId = before?.instanceId ?? null;
     if (instanceId !== null && this.#staticMembers.get(instanceId) === memberId) this.#staticMembers.delete(instanceId);
   }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConsumerGroupHeartbeatResponse } from '../../../../../common/protocol/apis/consumer-group-heartbeat.ts';
 import { ErrorCode } from '../../../../../common/protocol/error-codes.ts';
+import { MemberConnection } from '../../member-connection.ts';
 import { CLIENT, SimulatedShard } from '../simulated-shard.test-support.ts';
 import { describeConsumerGroup } from './describe.ts';
 
@@ -38,6 +39,25 @@ test('a second member gets its partitions when the first member has revoked them
   assert.deepEqual([moved.memberEpoch, partitionsOf(moved)], [3, undefined]);
   assert.deepEqual(partitionsOf(shard.beat({ memberId: 'm2', memberEpoch: 3, topicPartitions: [] })), [2, 3]);
   assert.equal(shard.group!.stateName, 'Stable');
+});
+
+test('a member gets its assignment again whenever its connection changes, because a response may have been lost', () => {
+  const { shard, topicId } = pair();
+  const [old, current] = [new MemberConnection(), new MemberConnection()];
+  const beat = (memberId: string, memberEpoch: number, connection: MemberConnection) =>
+    partitionsOf(shard.beat({ memberId, memberEpoch }, { ...CLIENT, connection }));
+  assert.deepEqual([beat('m1', 2, old), beat('m1', 2, old)], [[0, 1, 2, 3], undefined]);
+  shard.clock.advance(1000);
+  shard.join('m2', ['t']);
+  assert.deepEqual(beat('m1', 2, old), [0, 1]);
+  assert.deepEqual([beat('m1', 2, current), beat('m1', 2, current)], [[0, 1], undefined]);
+  // Members can share a connection, and a request on an abandoned one can arrive late.
+  assert.deepEqual([beat('m2', 3, current), beat('m1', 2, current)], [[], undefined]);
+  shard.beat({ memberId: 'm1', memberEpoch: 2, topicPartitions: [{ topicId, partitions: [0, 1] }] });
+  assert.deepEqual(beat('m2', 3, old), [2, 3]);
+  assert.deepEqual([beat('m2', 3, current), beat('m2', 3, current)], [[2, 3], undefined]);
+  shard.restart();
+  assert.deepEqual(beat('m2', 3, current), [2, 3]);
 });
 
 test('target assignments are computed at most once per assignment interval', () => {

@@ -77,11 +77,18 @@ function updateMember(
   const result = applyMemberUpdate(consumers, { group, before, updated, owned, client });
   if (isRequestError(result)) return result;
   found.onAccepted?.();
-  consumers.startSession(groupId, result.member);
-  return {
-    records: [...found.records, ...admission.records, ...result.records],
-    reply: replyTo(request, before, result.member, consumers.settings(groupId).heartbeatIntervalMs),
+  const { member } = result;
+  consumers.startSession(groupId, member);
+  const { hasReconnected } = group.noteConnection(memberId, client.connection);
+  const needsAssignment = hasReconnected || isFull(request) || !sameAssigned(before.assigned, member.assigned);
+  const reply = {
+    errorCode: ErrorCode.NONE,
+    memberId,
+    memberEpoch: member.memberEpoch,
+    heartbeatIntervalMs: consumers.settings(groupId).heartbeatIntervalMs,
+    assignment: needsAssignment ? { topicPartitions: toTopicPartitionList(member.assigned) } : null,
   };
+  return { records: [...found.records, ...admission.records, ...result.records], reply };
 }
 
 /** The member with the data of the request. Fields that are null or -1 in the request keep their value. */
@@ -105,26 +112,14 @@ function applyRequest(
   };
 }
 
-function replyTo(
-  request: ConsumerGroupHeartbeatRequest,
-  before: ConsumerMember,
-  member: ConsumerMember,
-  heartbeatIntervalMs: number,
-): ConsumerGroupHeartbeatResponse {
-  // A member sends all fields when it joins or after an error. It then needs its whole assignment again.
-  const full =
+/** A member sends all fields when it joins or after an error. It then needs its whole assignment again. */
+function isFull(request: ConsumerGroupHeartbeatRequest): boolean {
+  return (
     request.memberEpoch === JOINING_EPOCH ||
     (request.rebalanceTimeoutMs !== -1 &&
       (request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null) &&
-      request.topicPartitions !== null);
-  const changed = !sameAssigned(before.assigned, member.assigned);
-  return {
-    errorCode: ErrorCode.NONE,
-    memberId: member.memberId,
-    memberEpoch: member.memberEpoch,
-    heartbeatIntervalMs,
-    assignment: full || changed ? { topicPartitions: toTopicPartitionList(member.assigned) } : null,
-  };
+      request.topicPartitions !== null)
+  );
 }
 
 function leave(consumers: ConsumerGroups, request: ConsumerGroupHeartbeatRequest): Reply | RequestError {

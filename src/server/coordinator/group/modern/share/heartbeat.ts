@@ -87,8 +87,9 @@ function updateMember(
     startsAtEarliest: request.startsAtEarliest,
   });
   shares.startSession(groupId, member);
+  const { hasReconnected } = group.noteConnection(memberId, client.connection);
   // A member sends its topics when it joins or after an error. It then needs its whole assignment again.
-  const needsAssignment = names !== null || !samePartitions(before.assigned, member.assigned);
+  const needsAssignment = hasReconnected || names !== null || !samePartitions(before.assigned, member.assigned);
   const assignment = needsAssignment ? { topicPartitions: toTopicPartitionList(member.assigned) } : null;
   const reply = {
     errorCode: ErrorCode.NONE,

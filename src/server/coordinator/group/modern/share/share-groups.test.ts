@@ -4,6 +4,7 @@ import { ErrorCode } from '../../../../../common/protocol/error-codes.ts';
 import { applyRecords } from '../../../../metadata/image-builder.ts';
 import { type MetadataRecord, newRecord } from '../../../../metadata/records.ts';
 import type { ShareStateResult } from '../../../share/share-state-store.ts';
+import { MemberConnection } from '../../member-connection.ts';
 import { CLIENT, SimulatedGroupBroker, TEST_TOPIC, TEST_TOPIC_ID } from '../../simulated-group-broker.test-support.ts';
 import { isRequestError } from '../request-error.ts';
 import { ShareGroupService } from './share-group-service.ts';
@@ -98,6 +99,21 @@ test('a partition is assigned once its share state is initialized, and stays ass
   await world.broker.reload('kill');
   assert.deepEqual(await world.service.describe('g'), before);
   assert.deepEqual([await world.beat(), await world.respond()], [[0], []]);
+});
+
+test('a member gets its assignment again on a new connection, because a response may have been lost', async () => {
+  const world = await World.create();
+  await world.beat();
+  await world.respond();
+  const beat = async (connection: MemberConnection) => {
+    const request = { groupId: 'g', memberId: 'a', memberEpoch: 2, rackId: null, subscribedTopicNames: null };
+    const heartbeat = world.service.heartbeat({ ...request, startsAtEarliest: false }, { ...CLIENT, connection });
+    const { errorCode, assignment } = await world.broker.immediately(heartbeat);
+    assert.equal(errorCode, ErrorCode.NONE);
+    return assignment?.topicPartitions.flatMap(({ partitions }) => partitions);
+  };
+  const [old, current] = [new MemberConnection(), new MemberConnection()];
+  assert.deepEqual([await beat(old), await beat(current), await beat(current)], [[0], [0], undefined]);
 });
 
 test('a failed initialization is retried with a higher epoch', async () => {

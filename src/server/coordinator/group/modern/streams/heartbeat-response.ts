@@ -7,7 +7,6 @@ import {
 } from '../../../../../common/protocol/apis/streams-group-heartbeat.ts';
 import { ErrorCode } from '../../../../../common/protocol/error-codes.ts';
 import type { MetadataImage } from '../../../../metadata/image.ts';
-import { JOINING_EPOCH } from '../member.ts';
 import type { StreamsMember } from './member.ts';
 import { type Status, status } from './status.ts';
 import type { StreamsGroup } from './streams-group.ts';
@@ -38,6 +37,8 @@ export function responseTo(streams: StreamsGroups, request: Request, outcome: He
     group.endpointEpoch++;
   }
   const knowsEndpoints = request.endpointInformationEpoch === group.endpointEpoch;
+  // A member reports its tasks when it joins, when they change, and after an error, when a response may have been lost.
+  const needsTasks = hasOtherTasks || request.activeTasks !== null;
   return {
     errorCode: ErrorCode.NONE,
     memberId: member.memberId,
@@ -46,7 +47,7 @@ export function responseTo(streams: StreamsGroups, request: Request, outcome: He
     taskOffsetIntervalMs: settings.taskOffsetIntervalMs,
     acceptableRecoveryLag: settings.acceptableRecoveryLag,
     status: statusesOf(outcome, settings.rackAwareTags),
-    ...(request.memberEpoch === JOINING_EPOCH || hasOtherTasks ? toTaskLists(member.assigned) : {}),
+    ...(needsTasks ? toTaskLists(member.assigned) : {}),
     // A new group starts with epoch 0 when its records are replayed.
     endpointInformationEpoch: streams.find(group.groupId) === group ? group.endpointEpoch : 0,
     partitionsByUserEndpoint: knowsEndpoints ? null : endpointsOf(outcome, streams.shard.image()),

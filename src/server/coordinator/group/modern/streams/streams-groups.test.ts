@@ -73,6 +73,16 @@ test('an empty group waits for more members, and then gives tasks to those that 
   assert.ok(tasksOf({ ...OWNS_NOTHING, activeTasks: activeTasks! }).active.has('1_1'));
 });
 
+test('a member that reports its tasks after a lost response gets its assignment again (KAFKA-21255)', () => {
+  const application = new Application(2, { 'group.streams.initial.rebalance.delay.ms': '3000' });
+  const { memberEpoch } = application.enter({});
+  application.clock.advance(3000);
+  const lost = application.send({ memberEpoch });
+  assert.equal(lost.activeTasks!.length, 2);
+  assert.deepEqual(application.send({ memberEpoch, ...OWNS_NOTHING }).activeTasks, lost.activeTasks);
+  assert.equal(application.send({ memberEpoch: lost.memberEpoch }).activeTasks, undefined);
+});
+
 test('a classic group that became a streams group loads with its offsets after compaction (KAFKA-20254)', () => {
   for (const keepTombstones of [true, false]) {
     const application = new Application(2);
