@@ -247,7 +247,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     area: 'Streams groups',
     description:
-      'A heartbeat that reports tasks is answered with the assignment, because an earlier response may have been lost. Kafka does the same from 4.4.1 (KAFKA-21255).',
+      'A heartbeat that reports tasks is answered with the assignment, because an earlier response may have been lost. Kafka does the same from 4.4.1.',
     request: /^(the previous epoch|revoked): StreamsGroupHeartbeat/,
     path: /^(active|standby|warmup)Tasks$/,
     kafka: /^null$/,
