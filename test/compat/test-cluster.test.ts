@@ -204,8 +204,12 @@ for (const onBoot3 of [true, false]) {
           Mockito.verify(filter, Mockito.times(3)).filter(Mockito.any());
         }
       }`;
+    // Without its flush, a test ends before the producer's retry. The base class must keep that out of the next test.
+    const invoices = 'src/test/java/example/InvoicesTest.java';
     const options = project(context, 'spring-boot', {
       'pom.xml': examplePom('spring-boot', { onBoot3 }),
+      [invoices]: readFileSync(join(EXAMPLES, 'spring-boot', invoices), 'utf8').replace('kafka.flush();', ''),
+      'src/test/resources/application.properties': 'spring.kafka.producer.properties.retry.backoff.ms=700',
       'src/test/java/example/MockedTest.java': mocked,
     });
     await installExtension();

@@ -24,8 +24,10 @@ class InvoicesTest extends KafkaTestBase {
     assertEquals(List.of("invoice for desk"), invoices());
   }
 
-  private static List<String> invoices() throws Exception {
+  private List<String> invoices() throws Exception {
     cluster.call("waitForGroup", Map.of("id", "invoicing"));
+    // The listener commits its offset without waiting until the invoice is acknowledged.
+    kafka.flush();
     return cluster.call("waitForRecords", Map.of("topic", "invoices")).findValuesAsText("value");
   }
 }

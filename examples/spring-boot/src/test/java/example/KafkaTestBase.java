@@ -1,5 +1,6 @@
 package example;
 
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -7,6 +8,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.kafka.config.KafkaListenerEndpointRegistry;
+import org.springframework.kafka.core.ProducerFactory;
 import org.springframework.test.context.DynamicPropertyRegistry;
 import org.springframework.test.context.DynamicPropertySource;
 import sluice.junit.SluiceCluster;
@@ -17,6 +19,7 @@ abstract class KafkaTestBase {
   static final SluiceCluster cluster = new SluiceCluster();
 
   @Autowired private KafkaListenerEndpointRegistry listeners;
+  @Autowired private List<ProducerFactory<?, ?>> producers;
 
   @DynamicPropertySource
   static void kafka(DynamicPropertyRegistry properties) {
@@ -32,7 +35,9 @@ abstract class KafkaTestBase {
   }
 
   @AfterEach
-  void stopListeners() {
+  void stopClients() {
     listeners.stop();
+    // Waits for unacknowledged records, which would otherwise be retried during the next test.
+    producers.forEach(ProducerFactory::reset);
   }
 }
