@@ -1,6 +1,7 @@
 /**
  * The README's demo and the install guide's routes that need no container engine, word for word, each in a fresh clone of the
- * last commit. They need npm's registry. test/deploy has the other ways.
+ * last commit. They need npm's registry, and the archive needs nodejs.org if this Node has no license file. test/deploy has
+ * the other ways.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';

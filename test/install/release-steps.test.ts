@@ -1,4 +1,7 @@
-/** Runs the steps of the release workflow that need neither GitHub nor a container engine, against registries on loopback. */
+/**
+ * Runs the steps of the release workflow that need neither GitHub nor a container engine, against registries on loopback.
+ * The wheel needs nodejs.org if this Node has no license file.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
